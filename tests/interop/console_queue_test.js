@@ -6,11 +6,13 @@ import { openPage } from "./browser.js";
 import { startNode } from "./cairn_nodes.js";
 import { until } from "./serf_agents.js";
 
+const post = async (node, method, request) =>
+  (await fetch(`http://${node.rpc}/${method}`, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(request) })).json();
+
 test("a queue shows its backlog, its oldest job and why dead letters wait", async (context) => {
   const node = await startNode("one", ["--bootstrap"]);
   context.after(() => node.child.kill("SIGKILL"));
-  const call = async (method, request) =>
-    (await fetch(`http://${node.rpc}/${method}`, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(request) })).json();
+  const call = (method, request) => post(node, method, request);
   await until("the topic exists", () => node.ask("topic", "create", "mails"), node.lines);
   assert.ok(await node.ask("group", "set", "mailers", "--lock", "1h", "--dead-letters", "failed-mails"));
   for (let i = 0; i < 10; i++) await call("log.v1.Log/Produce", { topic: "mails", record: { value: btoa("mail") } });
@@ -29,6 +31,41 @@ test("a queue shows its backlog, its oldest job and why dead letters wait", asyn
   await page.shot("queue");
   await page.goto(`http://${node.rpc}/`);
   await page.getByText("queue mailers cannot write dead letters").waitFor();
+  assert.deepEqual(page.faults, []);
+  await page.context().close();
+});
+
+test("a queue is created, paused, redriven, purged and resumed", async (context) => {
+  const node = await startNode("two", ["--bootstrap"]);
+  context.after(() => node.child.kill("SIGKILL"));
+  await until("the topic exists", () => node.ask("topic", "create", "mails"), node.lines);
+  await post(node, "log.v1.Log/Produce", { topic: "mails", record: { value: btoa("mail") } });
+  const page = await openPage(`http://${node.rpc}/#groups`);
+  const dialog = page.getByRole("dialog");
+  const begin = (name) => page.getByRole("button", { name: `${name}…` }).click();
+  const finish = async (name, confirmation) => {
+    await dialog.getByRole("button", { name }).click();
+    await page.getByText(confirmation).waitFor();
+  };
+  await begin("New queue");
+  await dialog.getByLabel("Name").fill("mailers");
+  await dialog.getByLabel("Topics").fill("mails");
+  await finish("Create", "Created mailers.");
+  const worker = { group: "mailers", worker: "w" };
+  await post(node, "cairn.v1.Queues/Receive", { ...worker, topics: ["mails"], waitMs: 20_000 });
+  await post(node, "cairn.v1.Queues/Acknowledge", { ...worker, acknowledgements: [{ topic: "mails", action: "REJECT", error: "<b>no such user</b>" }] });
+  await until("the letter is written", async () => (await post(node, "cairn.v1.Queues/Redrive", { group: "mailers", dryRun: true })).jobs?.length > 0, node.lines);
+  await begin("Pause");
+  await finish("Pause", "It is paused.");
+  await begin("Redrive");
+  await dialog.getByText("rejected by a worker: <b>no such user</b>").waitFor();
+  await page.shot("queue-redrive");
+  await finish("Redrive", "Redrove 1 job.");
+  await begin("Purge");
+  await dialog.getByRole("textbox").fill("mailers");
+  await finish("Purge", "Purged 1 job.");
+  await begin("Resume");
+  await finish("Resume", "Resumed mailers.");
   assert.deepEqual(page.faults, []);
   await page.context().close();
 });

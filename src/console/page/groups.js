@@ -7,8 +7,9 @@ import { count, kNothing, plural, scaled, short, span } from "./format.js";
 import { deleteGroup, resetGroup, skipRecord } from "./group_actions.js";
 import { partitionKey, sumLags } from "./metrics.js";
 import { kPageSize, makePager } from "./pager.js";
+import { createQueue, makeQueueButtons } from "./queue_actions.js";
 import { makeQueueTable } from "./queue_table.js";
-import { actionsOn } from "./session.js";
+import { actionsOn, session } from "./session.js";
 import { makeSortable, sortedBy } from "./sorting.js";
 import { makeTable, stateCell } from "./tables.js";
 import { goTo } from "./views.js";
@@ -31,6 +32,7 @@ export const groupsNote = () => missing;
 // `onFilter()` shows all of this again; `onOpen()` asks for the groups that are open, too.
 export function setUpGroups({ onFilter, onOpen }) {
   reopen = onOpen;
+  byId("new-queue").addEventListener("click", () => createQueue(openGroup));
   byId("group-table").append(el("tbody", { role: "rowgroup", id: "group-rows" }));
   pages = makePager(byId("group-pages"), "group", onFilter);
   const restart = () => {
@@ -208,6 +210,7 @@ function makeDetails({ name }) {
     { label: "Next record", kind: "optional", unsorted: true, make: makeSkip },
   ], partitionKey);
   const backlog = makeQueueTable(name);
+  const queueButtons = makeQueueButtons(name, reopen);
   const blocked = el("p", { class: "alert bad", hidden: true });
   const reset = el("button", { type: "button", class: "small", hidden: true, onclick: () => resetGroup(name, topics, reopen) }, "Reset offsets…");
   const remove = el("button", { type: "button", class: "small", hidden: true, onclick: () => deleteGroup(name, () => {
@@ -222,6 +225,7 @@ function makeDetails({ name }) {
     topics = mayDo("consume") ? [...new Set(rows.map(({ topic }) => topic))].filter((topic) => mayDo("consume", topic)) : [];
     reset.hidden = topics.length === 0;
     remove.hidden = !mayDo("delete");
+    queueButtons.update(answer?.queue, mayDo);
     const reading = past.get(name)?.at(-1);
     if (reading !== undefined && reading !== drawn) charts.push(reading);
     drawn = reading;
@@ -232,6 +236,7 @@ function makeDetails({ name }) {
     else {
       if (answer.queue) notes.push(answer.state === "Empty" ? "This queue has no workers." : "This group is a queue. Only its Kafka clients are members.");
       else if (answer.members.length === 0) notes.push("The group has no members.");
+      if (answer.queue?.paused) notes.push("It is paused.");
       if (rows.length === 0) notes.push("The group has no committed offsets.");
       if (answer.left_out > 0) notes.push(`${plural(answer.left_out, "partition")} more are not shown.`);
     }
@@ -241,11 +246,12 @@ function makeDetails({ name }) {
     const shown = rows.map((row) => ({ ...row, client: row.member === null ? kNothing : clients.get(row.member) ?? row.member }));
     partitions.update(answer?.queue ? [] : shown);
     backlog.update(answer?.queue ? shown : []);
-    blocked.hidden = !answer?.queue?.dead_letter_error;
-    setText(blocked, `Failed jobs wait: ${answer?.queue?.dead_letter_error}`);
+    const problems = [answer?.queue?.dead_letter_error && `Failed jobs wait: ${answer.queue.dead_letter_error}.`, answer?.queue?.warning && `The queue ${answer.queue.warning}.`].filter(Boolean);
+    blocked.hidden = problems.length === 0;
+    setText(blocked, problems.join(" "));
   };
   const element = el("tr", { role: "row", class: "detail" }, el("td", { role: "cell", colspan: String(kGroupColumns.length + 3) },
-    el("div", { class: "details" }, note, el("div", { class: "controls" }, reset, remove), failure, blocked, chartBox, members.element, partitions.element, backlog.element)));
+    el("div", { class: "details" }, note, el("div", { class: "controls" }, ...queueButtons.elements, reset, remove), failure, blocked, chartBox, members.element, partitions.element, backlog.element)));
   return { element, update };
 }
 
@@ -270,6 +276,7 @@ export function showGroups() {
   }
   reconcile(byId("group-rows"), items, ({ kind, name }) => `${kind} ${name}`,
     (item) => (item.kind === "group" ? makeGroup(item) : makeDetails(item)));
+  byId("new-queue").hidden = !session?.may_create_topics;
   byId("group-table").hidden = items.length === 0;
   setText(byId("groups-note"), missing || (items.length > 0 ? "" : wanted === "" ? "There are no consumer groups." : "No group matches the filter."));
   pages.show(names.length);

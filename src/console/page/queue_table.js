@@ -4,7 +4,8 @@ import { count, kNothing, span } from "./format.js";
 import { partitionKey } from "./metrics.js";
 import { makeTable } from "./tables.js";
 
-const kCounts = [["Partition", "partition"], ["Lag", "lag"], ["Available", "available"], ["Acquired", "acquired"], ["Delayed", "delayed"], ["Failed", "failed"], ["Lost", "lost"]];
+const kCounts = [["Partition", "partition"], ["Lag", "lag"], ["Available", "available"], ["Acquired", "acquired"], ["Delayed", "delayed"], ["Failed", "failed"], ["Lost", "lost"],
+  ["Dead-lettered", "dead_lettered"], ["Discarded", "discarded"]];
 
 /** @param {{oldest_offset: ?number, oldest_age_ms: ?number, oldest_deliveries: number}} row */
 function oldestText({ oldest_offset: offset, oldest_age_ms: ms, oldest_deliveries: deliveries }) {

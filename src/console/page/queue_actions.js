@@ -1,0 +1,74 @@
+// Creates, pauses, resumes, purges and redrives queues.
+import { call } from "./ask.js";
+import { input, openDialog, quoted } from "./dialog.js";
+import { el, setText } from "./dom.js";
+import { plural } from "./format.js";
+import { confirmByName } from "./manage.js";
+
+const kPreviewed = 8; // jobs
+const kPreviewSteps = 20; // each key press starts a preview
+
+export function createQueue(onCreated) {
+  const topicsOf = (values) => values.topics.split(/[\s,]+/).filter((topic) => topic !== "");
+  let group = "";
+  openDialog({
+    title: "New queue", text: "Failed jobs go to a dead-letter topic, which is created, too.", verb: "Create", onDone: () => onCreated(group),
+    fields: [{ label: "Name", input: input("name", { required: true }) }, { label: "Topics", input: input("topics", { required: true }), hint: "Separated by commas" }],
+    command: (values) => `cairn queue create ${quoted(values.name.trim() || "NAME")} --topics ${quoted(topicsOf(values).join(",") || "TOPIC")}`,
+    apply: (values) => {
+      group = values.name.trim();
+      return call("cairn.v1.Queues/Create", { group, topics: topicsOf(values) }).then(() => `Created ${group}.`);
+    },
+  });
+}
+
+const pauseQueue = (group, resume, onDone) => openDialog({
+  title: `${resume ? "Resume" : "Pause"} ${group}`, text: "A paused queue delivers nothing. Workers can finish the jobs that they hold.", verb: resume ? "Resume" : "Pause", onDone,
+  command: () => `cairn queue ${resume ? "resume" : "pause"} ${quoted(group)}`,
+  apply: () => call("cairn.v1.Queues/Pause", { group, resume }).then(() => `${resume ? "Resumed" : "Paused"} ${group}.`),
+});
+
+const purgeQueue = (group, onDone) => confirmByName(group, {
+  title: `Purge ${group}`, text: "This drops all jobs, including held and delayed ones. The topics keep their records.", verb: "Purge", onDone,
+  command: () => `cairn queue purge ${quoted(group)}`,
+  apply: () => call("cairn.v1.Queues/Purge", { group }).then(({ jobs }) => `Purged ${plural(Number(jobs), "job")}.`),
+});
+
+/** Returns the counts and the first jobs. The cursor remains if a dry run has stopped early. */
+async function redrive(request) {
+  const result = { count: 0, skipped: 0, first: [], cursor: {} };
+  for (let steps = 0; result.cursor !== undefined && !(request.dryRun && steps === kPreviewSteps); steps++) {
+    const { jobs, skipped, cursor } = await call("cairn.v1.Queues/Redrive", { ...request, cursor: result.cursor });
+    Object.assign(result, { count: result.count + jobs.length, skipped: result.skipped + Number(skipped), first: [...result.first, ...jobs].slice(0, kPreviewed), cursor });
+  }
+  return result;
+}
+
+const skippedText = (skipped) => (skipped > 0 ? ` ${plural(skipped, "letter")} cannot be redriven.` : "");
+
+const redriveQueue = (group, onDone) => openDialog({
+  title: `Redrive ${group}`, text: "This appends the failed jobs to their topics, so other readers of these see them again.", verb: "Redrive", onDone,
+  fields: [{ label: "Reason contains", input: input("reason", { placeholder: "Anything" }) }],
+  command: ({ reason }) => `cairn queue redrive ${quoted(group)}${reason === "" ? "" : ` --reason ${quoted(reason)}`}`,
+  preview: async ({ reason }) => {
+    const { count, skipped, first, cursor } = await redrive({ group, reason, dryRun: true });
+    return [`${cursor === undefined ? "" : "At least "}${plural(count, "job")} selected.${skippedText(skipped)}`,
+      ...first.map((job) => `${job.topic}/${job.partition} offset ${job.offset}: ${job.reason}`)].join("\n");
+  },
+  apply: ({ reason }) => redrive({ group, reason }).then(({ count, skipped }) => `Redrove ${plural(count, "job")}.${skippedText(skipped)}`),
+});
+
+/** The buttons in the details of a group. `update` takes the `queue` of /groups.json. @param {string} group */
+export function makeQueueButtons(group, onDone) {
+  let paused = false;
+  const button = (label, onclick) => el("button", { type: "button", class: "small", hidden: true, onclick }, label);
+  const pause = button("", () => pauseQueue(group, paused, onDone));
+  const others = [button("Redrive…", () => redriveQueue(group, onDone)), button("Purge…", () => purgeQueue(group, onDone))];
+  const update = (queue, mayDo) => {
+    paused = queue?.paused ?? false;
+    setText(pause, paused ? "Resume…" : "Pause…");
+    pause.hidden = !queue || !mayDo("alter");
+    for (const one of others) one.hidden = !queue || !mayDo("consume");
+  };
+  return { elements: [pause, ...others], update };
+}
