@@ -27,7 +27,8 @@ bool IsAnswer(const absl::Status& status) {
 
 bool HasOwnClients(std::string_view topic) {
   return broker::IsInternalName(topic) || topic.starts_with(kTableTopic) ||
-         topic.starts_with(broker::kSchemasTopic) || topic == kDeadLettersTopic;
+         topic.starts_with(broker::kSchemasTopic) || topic == kDeadLettersTopic ||
+         topic.starts_with(kTeamJobsTopic);
 }
 
 void Client::Again(int64_t low_ms, int64_t high_ms) {

@@ -19,6 +19,8 @@ namespace cairn::sim {
 class Workload;
 
 inline constexpr std::string_view kDeadLettersTopic = "dead-letters";
+inline constexpr std::string_view kTeamJobsTopic =
+    "team-jobs";  // also the prefix of its dead letters
 
 // True for the internal topics, those of the schema workload, the dead letters, the compacted topic
 // and its restored copies.

@@ -57,6 +57,8 @@ inline constexpr auto kCheckNames = std::to_array<std::string_view>({
     "schema-restore",
     "job-delivery",
     "job-outcome",
+    "job-due",
+    "queue-pause",
 });
 
 // Branches, and checks of situations, that only a long sweep is sure to reach.
@@ -84,6 +86,8 @@ inline constexpr auto kRareNames = std::to_array<std::string_view>({
     "request-cut",
     "dead-letter",
     "job-lost",
+    "job-redriven",
+    "queue-purged",
 });
 
 // A position in `kNames`. A name that is not listed does not compile.

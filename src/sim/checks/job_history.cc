@@ -63,10 +63,15 @@ void JobHistory::CheckFinished(const groups::QueuePartition& partition, int64_t 
                                const std::set<int64_t>& is_in_log, bool is_compacted) {
   for (const int64_t offset : is_in_log) Exists({partition.topic, partition.partition, offset});
   int64_t removed = 0;
+  int64_t lettered = 0;
   const auto end = jobs_.lower_bound({partition.topic, partition.partition, partition.start});
   for (auto at = jobs_.lower_bound({partition.topic, partition.partition, 0}); at != end; ++at) {
     const auto& [id, job] = *at;
     world_.coverage.Judged("job-outcome");
+    if (partition.discarded) return Fail(id, "is in a partition that has discarded jobs");
+    if (job.has_dead_letter && id.offset >= log_start && !is_compacted &&
+        ++lettered > partition.dead_lettered.value_or(0))
+      return Fail(id, "has a dead letter that was not counted");
     if (job.possible_accepts > 0 || job.has_dead_letter) continue;
     if (is_compacted && !is_in_log.contains(id.offset)) continue;
     if (id.offset >= log_start)

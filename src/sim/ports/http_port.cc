@@ -10,9 +10,11 @@
 namespace cairn::sim {
 namespace {
 
-constexpr std::array<std::string_view, 6> kMethods = {
+constexpr std::array<std::string_view, 10> kMethods = {
     "/log.v1.Log/Produce",       "/log.v1.Log/ProduceStream", "/log.v1.Log/Consume",
-    "/log.v1.Log/ConsumeStream", "/log.v1.Log/GetServers",    "/cairn.v1.Queues/Receive"};
+    "/log.v1.Log/ConsumeStream", "/log.v1.Log/GetServers",    "/cairn.v1.Queues/Receive",
+    "/cairn.v1.Queues/Create",   "/cairn.v1.Queues/Pause",    "/cairn.v1.Queues/Purge",
+    "/cairn.v1.Queues/Redrive"};
 // The memory for incoming requests.
 constexpr size_t kMemoryBytes = 64 << 20;
 

@@ -1,5 +1,6 @@
 // One queue works off the topics of the other workloads. After the faults it must drain, and each
-// job must be accepted, have a dead letter, or be counted as lost.
+// job must be accepted, have a dead letter, or be counted as lost. A team runs a second, declared
+// queue.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -10,6 +11,7 @@
 #include "cluster/plan/share_settings.h"
 #include "groups/group_calls.h"
 #include "log/records.h"
+#include "sim/clients/queue_team.h"
 #include "sim/clients/queue_workers.h"
 #include "sim/workloads/feature_workload.h"
 
@@ -80,6 +82,10 @@ class QueueWorkload final : public FeatureWorkload {
     settings.kept[std::string(cluster::kAcceptsDeadLetters)] = "true";
     cluster_.machine(0).node().CreateTopic(std::string(kDeadLettersTopic), 1, 0, settings,
                                            [](const absl::StatusOr<broker::TopicInfo>&) {});
+    cluster_.machine(0).node().CreateTopic(std::string(kTeamJobsTopic), 1, 0,
+                                           {.retention_bytes = -1, .retention_ms = -1},
+                                           [](const absl::StatusOr<broker::TopicInfo>&) {});
+    workload_.Add(NewQueueTeam(cluster_, workload_, GroupInFirstPartition("queue-team"), team_));
     for (const char* name : {"worker-1", "worker-2"}) {
       workload_.Add(NewGrpcWorker(cluster_, workload_, name, queue_));
     }
@@ -98,17 +104,19 @@ class QueueWorkload final : public FeatureWorkload {
   }
 
   void Rest() override {
-    queue_->drains = true;
+    queue_->drains = team_->drains = true;
     report_->reset();
     std::string missing = "its coordinator does not answer";
     world_.Expect(
         HasStarvedNode() ? kStarvedDrainMs : kQueueDrainMs, "the queue has not drained",
         [&] {
+          if (!team_->is_declared) return std::string("the team has no queue");
+          if (!team_->owed.empty()) return "the team waits for " + *team_->owed.begin();
           if (const auto report = PollReport()) missing = CheckDrained(*report);
           return missing;
         },
         kQueueLookMs);
-    queue_->drains = false;
+    queue_->drains = team_->drains = false;
   }
 
  private:
@@ -224,6 +232,7 @@ class QueueWorkload final : public FeatureWorkload {
 
   const std::shared_ptr<SimQueue> queue_ =
       std::make_shared<SimQueue>(SimQueue{GroupInFirstPartition("queue"), JobHistory(world_)});
+  const std::shared_ptr<TeamJobs> team_ = std::make_shared<TeamJobs>();
   // Shared with pending calls.
   const std::shared_ptr<std::optional<groups::QueueReport>> report_ =
       std::make_shared<std::optional<groups::QueueReport>>();
