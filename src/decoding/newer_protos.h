@@ -10,9 +10,9 @@ class Message;
 
 namespace cairn::decoding {
 
-// Adds the standard options of later releases to descriptor.proto, unless it has them.
+// Adds the standard options of later releases to the file that declares them, unless it has them.
 void AddNewerOptions(google::protobuf::FileDescriptorProto& descriptor_proto);
-// Whether a file needs that descriptor.proto in its pool.
+// Whether a file needs those declarations in its pool.
 bool UsesNewerOptions(const google::protobuf::Message& file);
 
 // The library rejects proto3 fields whose names differ only in case and underscores, even if their

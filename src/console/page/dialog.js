@@ -40,7 +40,11 @@ export function openDialog({ title, text, fields = [], verb, danger, command, pr
   const dialog = el("dialog", { "aria-label": title, onclose: () => dialog.remove() }, form);
   const values = () => Object.fromEntries(new FormData(form));
   let edits = 0;
+  let shownFor;
   const show = async () => {
+    // A field also changes when it loses the focus. Hiding the preview then would move the button from under the pointer.
+    if (shownFor === JSON.stringify(values())) return;
+    shownFor = JSON.stringify(values());
     setText(shown, command(values()));
     const edit = ++edits;
     effect.hidden = true;
