@@ -6,9 +6,11 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <map>
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "base/items.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
@@ -173,8 +175,8 @@ absl::StatusOr<std::string> CertificateDirectory::SerialOf(const security::PemPa
                       base::StrCat(path, ": ", base::StdView(serial.status().message())));
 }
 
-absl::StatusOr<std::vector<std::string>> CertificateDirectory::ReadRevoked() {
-  const std::string path = PathOf("revoked", ".txt");
+absl::StatusOr<std::vector<std::string>> CertificateDirectory::ReadSerials(
+    const std::string& path) {
   const absl::StatusOr<std::string> content = env::ReadTextFile(fs_, path, kMaxRevokedBytes);
   if (absl::IsNotFound(content.status())) return std::vector<std::string>{};
   CAIRN_RETURN_IF_ERROR(content.status());
@@ -195,13 +197,55 @@ absl::StatusOr<std::vector<std::string>> CertificateDirectory::ReadRevoked() {
   return serials;
 }
 
+CertificateDirectory::Files CertificateDirectory::Renew(const std::vector<std::string>& names,
+                                                        int64_t days) {
+  CAIRN_ASSIGN_OR_RETURN(const security::PemPair authority, ReadAuthority());
+  CAIRN_ASSIGN_OR_RETURN(const auto revoked, ReadSerials(PathOf("revoked", ".txt")));
+  std::map<std::string, std::string> histories;
+  std::map<std::string, std::string> certificates;
+  for (const std::string& name : names) {
+    CAIRN_RETURN_IF_ERROR(CheckName(name));
+    const std::string path = PathOf(name, ".pem");
+    CAIRN_ASSIGN_OR_RETURN(const std::string old,
+                           env::ReadTextFile(fs_, path, security::kMaxPemBytes));
+    CAIRN_ASSIGN_OR_RETURN(const std::string serial, SerialOf(authority, name));
+    if (std::ranges::count(revoked, serial) > 0) {
+      return absl::FailedPreconditionError(base::StrCat(
+          path,
+          " is revoked, so it needs a new key: delete both files, and run `cairn certs issue`"));
+    }
+    CAIRN_ASSIGN_OR_RETURN(auto serials, ReadSerials(PathOf(name, ".serials")));
+    serials.push_back(serial);
+    histories[PathOf(name, ".serials")] = base::JoinItems(serials, "\n") + "\n";
+    CAIRN_ASSIGN_OR_RETURN(
+        certificates[path],
+        security::RenewCertificate(authority, old, not_before_s(), AfterDays(days)));
+  }
+  for (const auto& [path, text] : histories) CAIRN_RETURN_IF_ERROR(ReplaceFile(path, text));
+  CAIRN_RETURN_IF_ERROR(fs_.SyncDir(path_));
+  std::vector<std::string> files;
+  for (const auto& [path, text] : certificates) {
+    CAIRN_RETURN_IF_ERROR(ReplaceFile(path, text));
+    files.push_back(path);
+  }
+  CAIRN_RETURN_IF_ERROR(fs_.SyncDir(path_));
+  return files;
+}
+
 CertificateDirectory::Files CertificateDirectory::Revoke(
     const std::vector<std::string>& names_or_files, int64_t days) {
   CAIRN_ASSIGN_OR_RETURN(const security::PemPair authority, ReadAuthority());
-  CAIRN_ASSIGN_OR_RETURN(std::vector<std::string> serials, ReadRevoked());
+  CAIRN_ASSIGN_OR_RETURN(std::vector<std::string> serials, ReadSerials(PathOf("revoked", ".txt")));
   for (const std::string& name : names_or_files) {
-    CAIRN_ASSIGN_OR_RETURN(const std::string serial, SerialOf(authority, name));
-    if (std::ranges::find(serials, serial) == serials.end()) serials.push_back(serial);
+    CAIRN_ASSIGN_OR_RETURN(const std::string latest, SerialOf(authority, name));
+    // The certificates before a renewal have the same key.
+    const std::string stem =
+        name.ends_with(".pem") ? name.substr(0, name.size() - 4) : PathOf(name, "");
+    CAIRN_ASSIGN_OR_RETURN(std::vector<std::string> all, ReadSerials(stem + ".serials"));
+    all.push_back(latest);
+    for (const std::string& serial : all) {
+      if (std::ranges::find(serials, serial) == serials.end()) serials.push_back(serial);
+    }
   }
   CAIRN_ASSIGN_OR_RETURN(const std::string list,
                          security::MakeRevocationList(authority, serials, not_before_s(), days));

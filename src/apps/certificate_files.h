@@ -2,10 +2,11 @@
 //
 //   ca.pem  ca-key.pem               the authority
 //   NAME.pem  NAME-key.pem           what it issued
+//   NAME.serials                     serial numbers that NAME.pem had before its renewals
 //   revoked.txt  ca-crl.pem          serial numbers taken back, one a line; the list made of them
 //
-// Keys have mode 0600 from their first moment. No file that exists is overwritten, but for the last
-// two. Blocking; one command at a time.
+// Keys have mode 0600 from their first moment. No key is ever
+// overwritten. Blocking; one command at a time.
 #pragma once
 
 #include <cstdint>
@@ -41,6 +42,10 @@ class CertificateDirectory {
   // name, and for hosts; FAILED_PRECONDITION without an authority; ALREADY_EXISTS; those of files.
   Files Issue(security::CertificateRequest request, int64_t days);
 
+  // Replaces the certificates of these names, and keeps their keys. Errors: as Revoke;
+  // FAILED_PRECONDITION for a revoked certificate. It checks all names before it writes.
+  Files Renew(const std::vector<std::string>& names, int64_t days);
+
   // Takes certificates back: of these names here, or in these files. Makes a new list, also for
   // none. Errors: FAILED_PRECONDITION without an authority; NOT_FOUND; INVALID_ARGUMENT for a file
   // that is no certificate of this authority, or a line of revoked.txt that is none; those of
@@ -54,7 +59,7 @@ class CertificateDirectory {
   Files WritePair(std::string_view name, const security::PemPair& pair);
   absl::StatusOr<std::string> SerialOf(const security::PemPair& authority,
                                        const std::string& name_or_file);
-  absl::StatusOr<std::vector<std::string>> ReadRevoked();
+  absl::StatusOr<std::vector<std::string>> ReadSerials(const std::string& path);
   int64_t not_before_s() const { return now_s_ - kClockSkewS; }
   int64_t AfterDays(int64_t days) const { return now_s_ + days * 24 * 3600; }
 

@@ -10,6 +10,7 @@
 #include "oidc/issuers.h"
 #include "security/casbin/limits.h"
 #include "security/identity_error.h"
+#include "security/tls/own_certificate.h"
 #include "security/users/password_file.h"
 #include "server/policy_copy.h"
 #include "server/revocation_warnings.h"
@@ -18,6 +19,20 @@ namespace cairn::server {
 namespace {
 
 constexpr int64_t kDayMs = 24 * 3600 * 1000;
+// A certificate becomes valid, or expires, without a change of its file.
+constexpr uint64_t kLooksPerCertificateCheck = 20;
+
+// CAs and revocation lists are never held back.
+security::TlsIdentityTexts WithCertificateOf(const security::TlsIdentityTexts& previous,
+                                             security::TlsIdentityTexts texts) {
+  if (texts.server.certificate == texts.peer.certificate) {
+    texts.server.certificate = previous.server.certificate;
+    texts.server.key = previous.server.key;
+  }
+  texts.peer.certificate = previous.peer.certificate;
+  texts.peer.key = previous.peer.key;
+  return texts;
+}
 
 }  // namespace
 
@@ -30,6 +45,7 @@ absl::StatusOr<std::shared_ptr<SecurityFiles>> SecurityFiles::Open(Dependencies 
     CAIRN_ASSIGN_OR_RETURN(auto identity,
                            security::TlsIdentity::Make(given.tls, files->taken_.tls));
     files->tls_.emplace(std::move(identity));
+    files->tls_in_use_ = files->taken_.tls;
   }
   if (!given.admin_password_file.empty()) {
     files->users_.SetAdminPassword(files->taken_.admin_password);
@@ -69,6 +85,17 @@ void SecurityFiles::Watch(std::function<void()> on_change) {
   });
 }
 
+void SecurityFiles::CheckCertificateFor(std::string host, AddFinding add_finding) {
+  if (options_.tls.peer.certificate.empty()) return;
+  dependencies_.executor->Post(
+      [self = shared_from_this(), host = std::move(host), add_finding = std::move(add_finding)] {
+        if (self->stopped_) return;
+        self->own_host_ = host;
+        self->add_finding_ = add_finding;
+        self->RecheckCertificate();
+      });
+}
+
 void SecurityFiles::Reload() {
   dependencies_.executor->Post([self = shared_from_this()] {
     if (!self->stopped_) self->Look(true);
@@ -97,6 +124,7 @@ void SecurityFiles::LookLater() {
   timer_ = dependencies_.executor->PostAfter(kSecurityLookNs, [self = shared_from_this()] {
     if (self->stopped_) return;
     self->Look(false);
+    if (++self->looks_ % kLooksPerCertificateCheck == 0) self->RecheckCertificate();
     self->EndUnbelieved();
     self->WarnOfExpiry();
     self->LookLater();
@@ -221,11 +249,48 @@ void SecurityFiles::NoteEnded(const std::vector<security::OpenConnections::Ended
   }
 }
 
+void SecurityFiles::RecheckCertificate() {
+  if (own_host_.empty()) return;
+  if (keeps_previous_) return TakeTls(taken_);
+  ReportCertificate(CheckOwnCertificate(*tls_->Get(), tls_in_use_.peer.certificate, own_host_));
+}
+
+void SecurityFiles::ReportCertificate(const absl::Status& problem) {
+  const std::string line =
+      problem.ok()
+          ? ""
+          : base::StrCat("other nodes would reject its certificate ", options_.tls.peer.certificate,
+                         ": ", problem.message(),
+                         keeps_previous_ ? "; it uses the previous one until it restarts" : "");
+  if (std::exchange(certificate_line_, line) == line) return;
+  certificate_finding_ = problem.ok() ? nullptr : add_finding_(line);
+  if (!problem.ok())
+    Failed("the node's certificate is not usable", absl::UnauthenticatedError(line));
+}
+
 void SecurityFiles::TakeTls(const Texts& texts) {
-  auto identity = security::TlsIdentity::Make(options_.tls, texts.tls);
+  keeps_previous_ = false;
+  security::TlsIdentityTexts chosen = texts.tls;
+  auto identity = security::TlsIdentity::Make(options_.tls, chosen);
   if (!identity.ok()) {
     return Failed("certificates refused, the last good ones stay", identity.status());
   }
+  const absl::Status problem =
+      own_host_.empty() ? absl::OkStatus()
+                        : CheckOwnCertificate(**identity, chosen.peer.certificate, own_host_);
+  if (!problem.ok()) {
+    security::TlsIdentityTexts previous = WithCertificateOf(tls_in_use_, chosen);
+    auto kept = security::TlsIdentity::Make(options_.tls, previous);
+    keeps_previous_ =
+        kept.ok() && CheckOwnCertificate(**kept, previous.peer.certificate, own_host_).ok();
+    if (keeps_previous_) {
+      identity = std::move(kept);
+      chosen = std::move(previous);
+    }
+  }
+  ReportCertificate(problem);
+  if (keeps_previous_ && chosen == tls_in_use_) return;
+  tls_in_use_ = std::move(chosen);
   tls_->Set(*std::move(identity));
   ++reloads_;
   dependencies_.logger->Log(monitoring::LogModule::kSecurity, monitoring::LogLevel::kInfo,

@@ -83,6 +83,11 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
   // certificates are no longer valid. `on_change` is called on the executor after each change that
   // was taken.
   void Watch(std::function<void()> on_change);
+  // Shows a line to operators until the result is destroyed.
+  using AddFinding = std::function<std::shared_ptr<const void>(std::string line)>;
+  // From now on, reports a peer certificate that other nodes would reject from a node at `host`,
+  // and prefers the previous one. `add_finding` is called on the executor, until Stop.
+  void CheckCertificateFor(std::string host, AddFinding add_finding);
   // Uses the cluster's policy instead of the files' policy from now on, unless its version is 0.
   // The first call ends the clients' wait. May be repeated. A policy that this program cannot read
   // changes nothing. One thread at a time; needs Options::cluster_policy_file.
@@ -124,6 +129,8 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
   void Look(bool at_once);
   void Take(Texts texts);
   void TakeTls(const Texts& texts);
+  void RecheckCertificate();
+  void ReportCertificate(const absl::Status& problem);
   void TakePolicy(const Texts& texts);
   void LoadLocalPolicy(const Texts& texts);
   void TakeIssuers(const Texts& texts);
@@ -154,6 +161,13 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
   Texts taken_;                   // in use, or refused
   std::optional<Texts> seen_;     // by the last check, if different from taken_
   absl::Status read_status_;      // of the last look
+  security::TlsIdentityTexts tls_in_use_;
+  std::string own_host_;  // "": not known yet
+  AddFinding add_finding_;
+  bool keeps_previous_ = false;  // the peer certificate of taken_ is not in use
+  std::string certificate_line_;
+  std::shared_ptr<const void> certificate_finding_;
+  uint64_t looks_ = 0;
   int64_t warned_ms_ = 0;
   env::Executor::TimerId timer_ = 0;
   bool stopped_ = false;

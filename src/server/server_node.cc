@@ -180,6 +180,9 @@ absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> m
     };
   }
   CAIRN_ASSIGN_OR_RETURN(node_, cluster::Node::Open(std::move(dependencies), std::move(node)));
+  CAIRN_ASSIGN_OR_RETURN(env::HostPort own, env::ParseHostPort(Description().rpc_address));
+  security_->CheckCertificateFor(std::move(own.host),
+                                 std::bind_front(&cluster::Tenants::AddFinding, &node_->tenants()));
   return absl::OkStatus();
 }
 

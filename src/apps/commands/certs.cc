@@ -1,4 +1,4 @@
-// cairn certs init|issue|revoke: a certificate authority for development, in a directory.
+// cairn certs init|issue|renew|revoke: a certificate authority for development, in a directory.
 
 #include <CLI/CLI.hpp>
 #include <iostream>
@@ -25,6 +25,7 @@ struct CertsFlags {
   bool node = false;
   std::vector<std::string> hosts;
   std::vector<std::string> revoked;
+  std::vector<std::string> renewed;
   int64_t days = 0;
   OutputFormat output = OutputFormat::kText;
 };
@@ -110,6 +111,19 @@ void AddIssue(CLI::App& certs, Chosen& chosen) {
       ->needs(node);
 }
 
+void AddRenew(CLI::App& certs, Chosen& chosen) {
+  auto flags = std::make_shared<CertsFlags>();
+  AddSubcommand(certs, chosen, "renew",
+                "Replace NAME.pem with a certificate that has the same key, names and hosts, and a "
+                "new validity period",
+                flags, 365,
+                [](CertificateDirectory& directory, const CertsFlags& given) {
+                  return directory.Renew(given.renewed, given.days);
+                })
+      ->add_option("NAME", flags->renewed, "Name of a certificate in the directory")
+      ->required();
+}
+
 void AddRevoke(CLI::App& certs, Chosen& chosen) {
   auto flags = std::make_shared<CertsFlags>();
   AddSubcommand(
@@ -132,6 +146,7 @@ void AddCertsCommand(CLI::App& app, Chosen& chosen) {
   certs->require_subcommand(1);
   AddInit(*certs, chosen);
   AddIssue(*certs, chosen);
+  AddRenew(*certs, chosen);
   AddRevoke(*certs, chosen);
 }
 

@@ -185,6 +185,25 @@ absl::StatusOr<PemPair> IssueCertificate(const PemPair& authority,
   return ToPem(self, key.get());
 }
 
+absl::StatusOr<std::string> RenewCertificate(const PemPair& authority,
+                                             const std::string& certificate, int64_t not_before_s,
+                                             int64_t not_after_s) {
+  CAIRN_RETURN_IF_ERROR(SerialOfIssued(authority.certificate, certificate).status());
+  CAIRN_ASSIGN_OR_RETURN(const Authority issuer, Read(authority));
+  CAIRN_ASSIGN_OR_RETURN(const CertificatePtr old, ReadCertificate(certificate));
+  const X509_NAME* const subject = X509_get_subject_name(old.get());
+  CAIRN_ASSIGN_OR_RETURN(
+      const CertificatePtr renewed,
+      Begin(CommonNameOf(subject), X509_get0_pubkey(old.get()), not_before_s, not_after_s));
+  bool made = X509_set_subject_name(renewed.get(), subject) == 1 &&
+              X509_set_issuer_name(renewed.get(), X509_get_issuer_name(old.get())) == 1;
+  for (int i = 0; made && i < X509_get_ext_count(old.get()); ++i)
+    made = X509_add_ext(renewed.get(), X509_get_ext(old.get(), i), -1) == 1;
+  if (!made || X509_sign(renewed.get(), issuer.key.get(), EVP_sha256()) == 0)
+    return Failed("signing");
+  return ToPem([&](BIO* to) { return PEM_write_bio_X509(to, renewed.get()); });
+}
+
 absl::StatusOr<std::string> MakeRevocationList(const PemPair& authority,
                                                const std::vector<std::string>& serials,
                                                int64_t now_s, int64_t days) {

@@ -39,6 +39,12 @@ absl::StatusOr<PemPair> MakeAuthority(const std::string& common_name, int64_t no
 absl::StatusOr<PemPair> IssueCertificate(const PemPair& authority,
                                          const CertificateRequest& request);
 
+// The same certificate (PEM), with the same key and names, but a new serial number and validity.
+// Errors: as SerialOfIssued and IssueCertificate.
+absl::StatusOr<std::string> RenewCertificate(const PemPair& authority,
+                                             const std::string& certificate, int64_t not_before_s,
+                                             int64_t not_after_s);
+
 // A list with which `authority` takes back the certificates of these serial numbers (hexadecimal,
 // as in PeerCertificate), as PEM. Valid from `now_s` for `days` days: who checks against it trusts
 // nobody after them. Errors: INVALID_ARGUMENT for an authority that cannot be read, a serial number

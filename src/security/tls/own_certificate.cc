@@ -1,0 +1,23 @@
+#include "security/tls/own_certificate.h"
+
+#include <openssl/x509v3.h>
+
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "security/tls/openssl.h"
+
+namespace cairn::security {
+
+absl::Status CheckOwnCertificate(const TlsIdentity& identity, const std::string& pem,
+                                 const std::string& host) {
+  if (identity.accept_peer == nullptr) return absl::OkStatus();
+  CAIRN_RETURN_IF_ERROR(identity.accept_peer->CheckPeer(pem).status());
+  CAIRN_RETURN_IF_ERROR(identity.dial_peer->CheckPeer(pem).status());
+  X509* const own = SSL_CTX_get0_certificate(identity.accept_peer->get());
+  const int matches = IsAddress(host) ? X509_check_ip_asc(own, host.c_str(), 0)
+                                      : X509_check_host(own, host.data(), host.size(), 0, nullptr);
+  if (matches == 1) return absl::OkStatus();
+  return absl::UnauthenticatedError(base::StrCat("it lacks the node's address ", host));
+}
+
+}  // namespace cairn::security
