@@ -37,9 +37,10 @@ absl::StatusOr<std::vector<security::AclText>> ResourcesOf(const AclWords& words
        {std::pair("topic", &words.topics), std::pair("group", &words.groups),
         std::pair("transactional-id", &words.transactions)}) {
     for (std::string_view name : *names) {
-      const bool prefixed = name.size() > 1 && name.ends_with('*');
+      const bool prefixed = !words.literal_stars && name.size() > 1 && name.ends_with('*');
       if (prefixed) name.remove_suffix(1);
-      if ((prefixed || name != "*") && name.find('*') != std::string_view::npos) {
+      if (!words.literal_stars && (prefixed || name != "*") &&
+          name.find('*') != std::string_view::npos) {
         return absl::InvalidArgumentError("a * can stand only at the end of a name");
       }
       resources.push_back({.resource = type, .name = name, .prefixed = prefixed});
@@ -71,6 +72,7 @@ absl::StatusOr<std::vector<security::AclRule>> RulesOf(AclWords words) {
     for (security::AclText text : resources) {
       text.principal = principal;
       text.operation = word == "produce" ? "write" : word == "consume" ? "read" : word;
+      if (word == "cluster" && text.resource == "cluster") text.operation = "alter";
       text.deny = words.deny;
       for (const std::string& host : hosts) {
         text.host = host;

@@ -14,7 +14,7 @@ namespace cairn::apps {
 // A name that ends with * is a prefix. Commas separate names, and "\," is a comma within one.
 struct AclWords {
   std::string principal;   // "shop", "*", "User:shop" or "Group:billing"
-  std::string operations;  // separated by commas; "produce" and "consume" mean write and read
+  std::string operations;  // separated by commas; the actions of a policy are accepted, too
   std::vector<std::string> topics = {};
   std::vector<std::string> groups = {};
   std::vector<std::string> transactions = {};
@@ -23,6 +23,7 @@ struct AclWords {
   bool deny = false;
   // Takes the principal and the names as they are, to name a rule that was stored that way.
   bool literal = false;
+  bool literal_stars = false;  // a * in a name is an ordinary character
 };
 
 // One rule for each operation, resource and host. Errors: INVALID_ARGUMENT.

@@ -165,11 +165,11 @@ absl::Status Access::Check(const Caller& caller, const Permission& permission,
     return IdentityError("no identity: present a certificate with a common name");
   }
   const std::string subject = DisplayName(caller);
-  const std::string missing =
-      acl_options_ ? base::StrCat(" (requires ", DescribeAcl(permission, object.name), ")") : "";
+  const std::string denied =
+      acl_options_ ? base::StrCat("(requires ", DescribeAcl(permission, object.name), ")")
+                   : base::StrCat("to ", ToString(action), " to ", name);
   return base::MakeError(
-      absl::StatusCode::kPermissionDenied,
-      base::StrCat(subject, " not permitted to ", ToString(action), " to ", name, missing),
+      absl::StatusCode::kPermissionDenied, base::StrCat(subject, " not permitted ", denied),
       base::reason::kNotPermitted,
       {{"subject", subject}, {"action", std::string(ToString(action))}, {"object", name}});
 }

@@ -101,7 +101,7 @@ class Access {
 
   // Checks the caller's right, and tells the auditor. A caller with any right on a topic may also
   // describe it, unless a rule forbids that. Errors: UNAUTHENTICATED without a subject;
-  // PERMISSION_DENIED as "alice not permitted to produce to orders", followed by the missing ACL
+  // PERMISSION_DENIED as "alice not permitted to produce to orders", or with the missing ACL
   // operation. RulesUnknown() while awaits_rules(). Internal faults cause no other errors.
   absl::Status Check(const Caller& caller, const Permission& permission,
                      const Object& object) const;

@@ -26,7 +26,6 @@
 #include "env/host_port.h"
 #include "env/posix.h"
 #include "env/text_file.h"
-#include "operations/catalog.h"
 #include "security/access.h"
 #include "security/casbin/ip_address.h"
 #include "security/casbin/limits.h"
@@ -189,11 +188,6 @@ void AddCheck(CLI::App& acl, Chosen& chosen) {
       "With --model and --policy, checks local files instead of the cluster's "
       "policy. Exits with status 3 if the action is denied");
   auto flags = std::make_shared<AclFlags>();
-  const auto actions = security::ActionNames();
-  std::vector<std::string> names(actions.begin(), actions.end());
-  for (const operations::Operation* operation : operations::AllOperations()) {
-    names.emplace_back(operation->name);
-  }
   check
       ->add_option(
           "SUBJECT", flags->subject,
@@ -205,10 +199,9 @@ void AddCheck(CLI::App& acl, Chosen& chosen) {
       ->required();
   check
       ->add_option("ACTION", flags->action,
-                   "produce, consume, create, delete, alter, describe or cluster; or an operation, "
-                   "such as DescribeConfigs")
-      ->required()
-      ->check(CLI::IsMember(names).description(""));
+                   "An ACL operation, such as read or alter-configs; an action of a Casbin policy, "
+                   "such as consume; or a request, such as DeleteRecords")
+      ->required();
   CLI::Option* model =
       check->add_option("--model", flags->model, "Casbin model file")->type_name("FILE");
   CLI::Option* policy =

@@ -38,7 +38,8 @@ void PrintAclRules(const std::vector<AclRule>& rules, std::string_view verb, boo
                    OutputFormat output) {
   auto list = nlohmann::ordered_json::array();
   TextRows rows = {{"PRINCIPAL", "PERMISSION", "OPERATION", "RESOURCE", "NAME", "HOST"}};
-  for (const Acl& acl : AllToApi(rules)) {
+  for (const AclRule& rule : rules) {
+    const Acl acl = ToApi(rule);
     list.push_back({{"principal", acl.principal},
                     {"deny", acl.deny},
                     {"operation", acl.operation},
@@ -47,7 +48,7 @@ void PrintAclRules(const std::vector<AclRule>& rules, std::string_view verb, boo
                     {"prefixed", acl.prefixed},
                     {"host", acl.host}});
     rows.push_back({acl.principal, acl.deny ? "deny" : "allow", acl.operation, acl.resource,
-                    acl.name + (acl.prefixed ? "*" : ""), acl.host});
+                    rule.ShownName(), acl.host});
   }
   if (output == OutputFormat::kJson) {
     std::cout << base::DumpJson(nlohmann::ordered_json{{"acls", list}, {"in_use", in_use}}) << '\n';
@@ -72,7 +73,9 @@ absl::Status AddRules(Admin& admin, const AclRuleFlags& flags) {
 absl::StatusOr<std::vector<AclRule>> FindRules(const AclWords& words,
                                                const std::vector<AclRule>& stored) {
   CAIRN_ASSIGN_OR_RETURN(std::vector<AclRule> rules, RulesOf(words));
-  for (const AclRule& rule : rules) {
+  for (AclRule& rule : rules) {
+    if (words.literal_stars && rule.HasLiteralStar() && std::ranges::count(stored, rule) == 0)
+      rule.prefixed = true;
     if (std::ranges::find(stored, rule) != stored.end()) continue;
     return absl::NotFoundError(base::StrCat("there is no rule \"", Describe(rule),
                                             "\", so nothing was removed; see `cairn acl list`"));
@@ -167,6 +170,8 @@ void AddAclRuleCommands(CLI::App& acl, Chosen& chosen) {
       ->required()
       ->check(CLI::IsMember({"allow", "deny"}));
   AddRuleWords(*remove.first, remove.second->words);
+  remove.first->add_flag("--literal", remove.second->words.literal_stars,
+                         "Every * is part of the stored name or prefix");
 
   const auto list = AddAdminSubcommand<AclRuleFlags>(acl, chosen, "list", "List the ACL rules",
                                                      ListRules, "--login-user");

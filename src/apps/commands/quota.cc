@@ -46,6 +46,7 @@ struct QuotaFlags {
   QuotaEntity entity;  // as typed, with *
   std::array<std::optional<double>, kQuotaOptions.size()> limits;
   std::array<bool, kQuotaOptions.size()> removed{};
+  bool literal = false;
   ClientFlags client;
 };
 
@@ -100,8 +101,11 @@ absl::Status RemoveQuotas(Admin& admin, const QuotaFlags& flags) {
       flags.entity.user && std::ranges::any_of(quotas, [&](const QuotaInfo& quota) {
         return quota.entity.user == flags.entity.user;
       });
-  CAIRN_ASSIGN_OR_RETURN(const QuotaEntity entity,
-                         EntityOf(flags.entity, literal ? UserName::kLiteral : UserName::kParsed));
+  QuotaEntity entity = flags.entity;
+  if (!flags.literal) {
+    CAIRN_ASSIGN_OR_RETURN(entity,
+                           EntityOf(entity, literal ? UserName::kLiteral : UserName::kParsed));
+  }
   const bool all = flags.removed == decltype(flags.removed){};
   std::map<std::string, std::optional<double>> limits;
   for (const QuotaInfo& quota : quotas) {
@@ -181,6 +185,8 @@ void AddQuotaCommand(CLI::App& app, Chosen& chosen) {
       "--login-user");
   AddEntityFlags(*set.first, set.second->entity);
   AddEntityFlags(*remove.first, remove.second->entity);
+  remove.first->add_flag("--literal", remove.second->literal,
+                         "Every * is part of the stored name or prefix");
   for (size_t i = 0; i < kQuotaOptions.size(); ++i) {
     const QuotaOption& option = kQuotaOptions[i];
     const std::string_view key = cluster::kQuotaKeyNames[i];

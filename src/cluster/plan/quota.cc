@@ -1,6 +1,7 @@
 #include "cluster/plan/quota.h"
 
 #include <algorithm>
+#include <array>
 #include <vector>
 
 #include "absl/strings/str_format.h"
@@ -28,7 +29,13 @@ std::string Describe(const QuotaEntity& entity) {
   }
   if (entity.topics) parts.push_back("topics " + *entity.topics + "*");
   if (entity.groups) parts.push_back("groups " + *entity.groups + "*");
-  return base::JoinItems(parts, " with ");
+  return base::JoinItems(parts, " with ") + (HasLiteralStar(entity) ? " (literal)" : "");
+}
+
+bool HasLiteralStar(const QuotaEntity& entity) {
+  return std::ranges::any_of(
+      std::array{&entity.user, &entity.client_id, &entity.topics, &entity.groups},
+      [](const auto* name) { return *name && (*name)->find('*') != std::string::npos; });
 }
 
 absl::Status CheckNewQuota(const QuotaEntity& entity, const security::UserTable& users) {

@@ -62,6 +62,8 @@ struct QuotaEntity {
 };
 // "user bulk", "topics bulk-*".
 std::string Describe(const QuotaEntity& entity);
+// A name looks like a pattern, but its * matches only itself.
+bool HasLiteralStar(const QuotaEntity& entity);
 
 // Checks that a client can be the entity's user. Call it before a limit is proposed, and not when a
 // command is applied. Errors: as security::CheckNewPrincipal.

@@ -12,7 +12,11 @@ let aclTable;
 let quotaTable;
 let acls = { acls: [], inUse: false, superUsers: [] };
 
-const resourceOf = ({ resource, name, prefixed }) => (resource === "cluster" ? resource : `${resource} ${name}${prefixed ? "*" : ""}`);
+function resourceOf({ resource, name, prefixed }) {
+  const star = prefixed ? "*" : "";
+  if (name.includes("*") && (prefixed || name !== "*")) return `${resource} "${name}"${star} (literal)`;
+  return resource === "cluster" ? resource : `${resource} ${name}${star}`;
+}
 
 function showAcls() {
   const wanted = /** @type {HTMLInputElement} */ (byId("acl-filter")).value.trim().toLowerCase();
@@ -27,7 +31,8 @@ function showAcls() {
 function entityOf({ entity: { user, clientId, topics, groups } }) {
   const named = (kind, name) => name !== undefined && (name === "" ? `each ${kind}` : `${kind} ${name}`);
   const prefixed = (kind, prefix) => prefix !== undefined && `${kind} ${prefix}*`;
-  return [named("user", user), named("client id", clientId), prefixed("topics", topics), prefixed("groups", groups)].filter(Boolean).join(" with ");
+  return [named("user", user), named("client id", clientId), prefixed("topics", topics), prefixed("groups", groups)].filter(Boolean).join(" with ")
+    + ([user, clientId, topics, groups].some((name) => name?.includes("*")) ? " (literal)" : "");
 }
 
 /** @param {string} key @param {number} amount */

@@ -22,7 +22,7 @@ using kafka::ErrorCode;
 
 using security::ScramHash;
 
-constexpr std::string_view kNotPermitted = "not permitted to do cluster to *";
+constexpr std::string_view kNotPermitted = "not permitted to describe the users of the cluster";
 
 std::optional<ScramHash> HashOf(int8_t mechanism) {
   for (const ScramHash hash : security::kScramHashes) {

@@ -84,7 +84,7 @@ TEST_F(AclAccessTest, AnOperationOnTheClusterCanStandInUnlessADenialIsFinal) {
   create.denial_is_final = true;
   EXPECT_TRUE(access_.May(shop, create, {.name = "orders"}));
   EXPECT_EQ(access_.Check(shop, create, {.name = "ledger"}).message(),
-            "shop not permitted to create to ledger (requires create on topic ledger, or create on "
+            "shop not permitted (requires create on topic ledger, or create on "
             "the cluster)");
   EXPECT_FALSE(May("shop", Action::kProduce, "orders"));
 }

@@ -90,6 +90,15 @@ bool AclRule::Covers(std::string_view resource_name) const {
   return prefixed ? resource_name.starts_with(name) : name == "*" || name == resource_name;
 }
 
+bool AclRule::HasLiteralStar() const {
+  return name.find('*') != std::string::npos && (prefixed || name != "*");
+}
+
+std::string AclRule::ShownName() const {
+  if (!HasLiteralStar()) return name + (prefixed ? "*" : "");
+  return base::StrCat("\"", name, prefixed ? "\"*" : "\"", " (literal)");
+}
+
 absl::Status Validate(const AclRule& rule) {
   if (ToString(rule.resource).empty()) return absl::InvalidArgumentError("unknown resource type");
   if (ToString(rule.operation).empty()) return absl::InvalidArgumentError("unknown operation");
@@ -129,7 +138,7 @@ std::string Describe(const AclRule& rule) {
   std::string text = base::StrCat(rule.deny ? "deny " : "allow ", rule.principal, " ",
                                   ToString(rule.operation), " on ", ToString(rule.resource));
   if (rule.resource != AclResource::kCluster) {
-    text += base::StrCat(" ", rule.name, rule.prefixed ? "*" : "");
+    text += base::StrCat(" ", rule.ShownName());
   }
   if (rule.host != "*") text += base::StrCat(" from ", rule.host);
   return text;

@@ -65,6 +65,10 @@ struct AclRule {
 
   // Whether the rule applies to the resource of its type that has this name.
   bool Covers(std::string_view resource_name) const;
+  // The name looks like a pattern, but its * matches only itself.
+  bool HasLiteralStar() const;
+  // "orders", "orders*" for a prefix, or "\"orders*\" (literal)".
+  std::string ShownName() const;
 
   friend bool operator==(const AclRule&, const AclRule&) = default;
   friend bool operator<(const AclRule& a, const AclRule& b) {
