@@ -174,8 +174,9 @@ class SchemaRestore {
     for (const std::string& line : verdicts->others)
       (is_whole ? work_.findings : work_.warnings).push_back("schema " + line);
     if (!transfer.refusal().ok() && !is_same_cluster) {
-      work_.warnings.push_back(base::StrCat("the schema IDs of the source are not reserved: ",
-                                            transfer.refusal().message()));
+      work_.warnings.push_back(base::StrCat(
+          choice_.into == base::Uuid() ? "if the backup is of another cluster, " : "",
+          "the schema IDs of the source are not reserved: ", transfer.refusal().message()));
     }
     if (transfer.stored() > 0)
       work_.state.push_back(base::StrCat(

@@ -68,7 +68,7 @@ struct BackupResult {
   bool is_new = false;  // the store had no backup of this cluster
   std::vector<PartitionRow> partitions;
   std::vector<std::string> findings;  // faults of single partitions; the other partitions went on
-  std::vector<std::string> warnings;  // about the state and the schemas
+  std::vector<std::string> warnings;  // each names something that is left out
 };
 
 // The topics to copy. Errors: NOT_FOUND (UNKNOWN_TOPIC).
@@ -129,7 +129,9 @@ absl::StatusOr<bool> Claim(env::ObjectStore& store, const base::Uuid& cluster,
 // A listing omits the topics that the user may not describe. Adds those of `list` to `now`, because
 // a restore leaves out a topic that is marked as deleted.
 absl::Status KeepUnlisted(Admin& admin, const archive::TopicList& list,
-                          std::vector<archive::ArchivedTopic>& now) {
+                          std::vector<archive::ArchivedTopic>& now,
+                          std::vector<std::string>& warnings) {
+  warnings.clear();  // of an earlier attempt
   std::set<std::string> listed;
   for (const archive::ArchivedTopic& topic : now) listed.insert(topic.name);
   for (const archive::ArchivedTopic& topic : list.topics) {
@@ -137,8 +139,8 @@ absl::Status KeepUnlisted(Admin& admin, const archive::TopicList& list,
     const absl::Status described = admin.DescribeTopic(topic.name).status();
     if (absl::IsNotFound(described)) continue;
     if (!absl::IsPermissionDenied(described)) CAIRN_RETURN_IF_ERROR(described);
-    std::cerr << "warning: the topic " << Printable(topic.name)
-              << " is not listed for this user; its backup is not updated\n";
+    warnings.push_back(base::StrCat("the topic ", topic.name,
+                                    " is not listed for this user; its backup is not updated"));
     now.push_back(topic);
   }
   return absl::OkStatus();
@@ -148,7 +150,8 @@ absl::Status KeepUnlisted(Admin& admin, const archive::TopicList& list,
 absl::StatusOr<archive::TopicList> UpdateTopicList(Admin& admin, env::ObjectStore& store,
                                                    const base::Uuid& cluster,
                                                    const std::vector<TopicInfo>& topics,
-                                                   archive::TopicList::Given given) {
+                                                   archive::TopicList::Given given,
+                                                   std::vector<std::string>& warnings) {
   using Found = absl::StatusOr<archive::StoredTopicList>;
   for (int tries = 0;; ++tries) {
     CAIRN_ASSIGN_OR_RETURN(archive::StoredTopicList stored, env::Await<Found>([&](auto done) {
@@ -162,7 +165,7 @@ absl::StatusOr<archive::TopicList> UpdateTopicList(Admin& admin, env::ObjectStor
       now.push_back(std::move(archived));
     }
     if (given == archive::TopicList::Given::kAll)
-      CAIRN_RETURN_IF_ERROR(KeepUnlisted(admin, before, now));
+      CAIRN_RETURN_IF_ERROR(KeepUnlisted(admin, before, now, warnings));
     stored.list.Update(std::move(now), given, now_ms);
     if (stored.list == before) return before;
     ++stored.number;
@@ -268,6 +271,7 @@ void PrintJson(const base::Uuid& cluster, const BackupResult& result) {
   std::cout << base::DumpJson(Json{{"cluster", cluster.ToString()},
                                    {"new", result.is_new},
                                    {"whole", result.findings.empty()},
+                                   {"complete", result.findings.empty() && result.warnings.empty()},
                                    {"partitions", std::move(rows)},
                                    {"findings", result.findings},
                                    {"warnings", result.warnings}})
@@ -302,7 +306,8 @@ void PrintText(const std::string& place, const BackupResult& result) {
   std::cout << "backed up " << WithCommas(records)
             << (records == 1 ? " new record, " : " new records, ")
             << HumanBytes(static_cast<double>(bytes)) << ", to " << Printable(place)
-            << (result.is_new ? ", which had no backup of this cluster\n" : "\n");
+            << (result.is_new ? ", which had no backup of this cluster" : "")
+            << (result.warnings.empty() ? "\n" : "; INCOMPLETE, see the warnings\n");
 }
 
 int BackUp(const Chosen& chosen, const BackupFlags& flags) {
@@ -327,11 +332,11 @@ int BackUp(const Chosen& chosen, const BackupFlags& flags) {
     CAIRN_ASSIGN_OR_RETURN(const ClusterInfo info, admin.DescribeCluster(topics->front().name));
     CAIRN_ASSIGN_OR_RETURN(cluster, base::Uuid::Parse(info.id));
     CAIRN_ASSIGN_OR_RETURN(result.is_new, Claim(store, cluster, flags));
-    CAIRN_ASSIGN_OR_RETURN(
-        const archive::TopicList list,
-        UpdateTopicList(admin, store, cluster, *topics,
-                        flags.topics.empty() ? archive::TopicList::Given::kAll
-                                             : archive::TopicList::Given::kSome));
+    CAIRN_ASSIGN_OR_RETURN(const archive::TopicList list,
+                           UpdateTopicList(admin, store, cluster, *topics,
+                                           flags.topics.empty() ? archive::TopicList::Given::kAll
+                                                                : archive::TopicList::Given::kSome,
+                                           result.warnings));
     result.partitions = RowsOf(list, cluster, *topics);
     const StateBackup of_state{.cluster = cluster,
                                .topics = *topics,

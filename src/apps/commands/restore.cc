@@ -154,11 +154,23 @@ absl::StatusOr<RestoreWork> PlanOnly(env::ObjectStore& store, const RestoreFlags
   return work;
 }
 
+// Asking about one topic needs no permission on the cluster. A copy works without the id, so it is
+// nil for a user who has no topic left.
+absl::StatusOr<base::Uuid> FindClusterId(Admin& admin, const RestoreFlags& flags) {
+  auto cluster = admin.DescribeCluster();
+  if (absl::IsPermissionDenied(cluster.status())) {
+    CAIRN_ASSIGN_OR_RETURN(const auto topics, admin.ListTopics());
+    if (topics.empty() && flags.copy) return base::Uuid();
+    if (!topics.empty()) cluster = admin.DescribeCluster(topics.front().name);
+  }
+  CAIRN_RETURN_IF_ERROR(cluster.status());
+  return base::Uuid::Parse(cluster->id);
+}
+
 absl::StatusOr<RestoreWork> Restore(env::ObjectStore& store, RestoreFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const auto client, Connect(flags.client));
   Admin admin(client);
-  CAIRN_ASSIGN_OR_RETURN(const ClusterInfo cluster, admin.DescribeCluster());
-  CAIRN_ASSIGN_OR_RETURN(flags.choice.into, base::Uuid::Parse(cluster.id));
+  CAIRN_ASSIGN_OR_RETURN(flags.choice.into, FindClusterId(admin, flags));
   CAIRN_ASSIGN_OR_RETURN(RestoreWork work, ChooseTopics(store, flags.choice));
   // A copy needs this only to word a warning.
   const absl::StatusOr<bool> is_archive = IsArchive(store, work.cluster);
