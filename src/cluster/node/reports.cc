@@ -98,6 +98,14 @@ absl::StatusOr<ClusterReport> Reports::ReportHere() const {
                                  Plural(static_cast<size_t>(totals.partitions), "partition"))});
   }
   if (!plan.commands.empty()) report.waits.push_back({"cluster", "changes are pending"});
+  // Removed nodes count, so that a cluster may shrink without a change of its configuration.
+  const int32_t joined = core_.metadata()->metadata.next_node.value() - 1;
+  if (std::cmp_less(joined, core_.options.bootstrap_expect)) {
+    report.waits.push_back(
+        {"cluster", base::StrCat("only ", joined, " of the ", core_.options.bootstrap_expect,
+                                 " nodes of bootstrap_expect have joined; a node with the data of "
+                                 "another cluster cannot join")});
+  }
   for (const auto& [cluster, claim] : standing_.claims()) {
     report.waits.push_back({"cluster", base::StrCat(claim, "; clients may write to either")});
   }
