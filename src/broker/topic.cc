@@ -43,7 +43,14 @@ absl::Status CheckKept(const KeptSettings& kept) {
 
 // The first promotion and the first producer id win, so that concurrent commands agree.
 SharedMirror MirrorAfter(const SharedMirror& present, const SharedMirror& wanted) {
-  if (!present || !present->is_promoted()) return wanted;
+  if (!present) return wanted;
+  if (!present->is_promoted()) {
+    TopicMirror mirror = *wanted;
+    // The scope was granted for one source.
+    if (mirror.scope == 0 && mirror.source_cluster_id == present->source_cluster_id)
+      mirror.scope = present->scope;
+    return SharedMirror(std::move(mirror));
+  }
   // Only an adoption undoes a promotion, and it begins a new epoch.
   if (!wanted->is_promoted()) {
     return wanted->epoch != 0 && wanted->epoch <= present->epoch ? present : wanted;

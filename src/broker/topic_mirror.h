@@ -33,12 +33,27 @@ struct TopicMirror {
   int32_t epoch = 0;
   // The topic keeps the records that its source deletes.
   bool keeps_all = false;
+  // The bits below: what the mirror copies besides topics (docs/adr/0067). In a change, 0 keeps the
+  // present scope.
+  int32_t scope = 0;
 
   static constexpr int32_t kFirstEpoch = 1;
+  static constexpr int32_t kHasScope = 1;
+  static constexpr int32_t kCopiesAccess = 2;
+  static constexpr int32_t kCopiesVerifiers = 4;
+  static constexpr int32_t kDeletesAccess = 8;
 
   bool is_promoted() const { return !promoted_ends.empty(); }
 
   friend bool operator==(const TopicMirror&, const TopicMirror&) = default;
+};
+
+// As the message of that name in mirrors.proto.
+struct MirrorLag {
+  uint64_t offsets = 0;
+  int64_t ms = 0;
+  bool stopped = false;
+  int64_t age_ms = 0;
 };
 
 // An optional TopicMirror. It is shared, because every replica has a copy of its topic's settings.

@@ -18,7 +18,7 @@ set_target_properties(cairn_client PROPERTIES CXX_VISIBILITY_PRESET hidden VISIB
 if(NOT CAIRN_CLIENT_ONLY)
   # The parts that only the tools of the program need.
   cairn_layer(client_tools EXCEPTIONS
-    SOURCES batch_reader.cc batch_writer.cc mirror_target.cc mirror_writer.cc rpc_load.cc state_calls.cc
+    SOURCES batch_reader.cc batch_writer.cc mirror_calls.cc mirror_target.cc mirror_writer.cc rpc_load.cc state_calls.cc
     DEPENDS cairn::client cairn::broker)
 endif()
 

@@ -248,6 +248,20 @@ class StatusWriter {
     return sources_.report.ok() ? Json(rows.under_replicated) : Json();
   }
 
+  Json MirrorOf(const cluster::Topic& topic) const {
+    if (!topic.settings.mirror) return {};
+    Json json = {{"source_address", topic.settings.mirror->source_address},
+                 {"promoted", topic.settings.mirror->is_promoted()},
+                 {"lag", nullptr}};
+    if (const auto lag = sources_.node.mirror_lags().Find(topic)) {
+      json["lag"] = {{"offsets", lag->offsets},
+                     {"ms", lag->ms},
+                     {"stopped", lag->stopped},
+                     {"age_ms", lag->age_ms}};
+    }
+    return json;
+  }
+
   Json OneTopic(const Rows& rows, bool detailed) const {
     const cluster::Topic& topic = *rows.topic;
     Json partitions = Json::array();
@@ -259,6 +273,7 @@ class StatusWriter {
             {"replication_factor", view_->metadata.ReplicationFactor(topic)},
             {"internal", IsInternal(topic)},
             {"compacted", broker::IsCompacted(topic.settings)},
+            {"mirror", MirrorOf(topic)},
             {"leaderless", rows.leaderless},
             {"under_replicated", UnderReplicated(rows)},
             {"partitions", detailed ? std::move(partitions) : Json()}};

@@ -7,6 +7,7 @@
 #include "rpc/groups/groups_service.h"
 #include "rpc/limits.h"
 #include "rpc/log_service.h"
+#include "rpc/mirror_rules.h"
 #include "rpc/queues/queues_service.h"
 #include "rpc/service_context.h"
 #include "rpc/standard/health_service.h"
@@ -51,6 +52,7 @@ class Services::Impl {
     admin_.AddTo(methods);
     groups_.AddTo(methods);
     AddQueueMethods(methods, context_);
+    mirrors_.AddTo(methods);
     transactions_.AddTo(methods);
     health.AddTo(methods);
     if (options.reflection) AddReflection(methods, security_, readers_);
@@ -74,6 +76,7 @@ class Services::Impl {
   AdminService admin_;
   GroupsService groups_;
   TransactionsService transactions_;
+  MirrorsService mirrors_{context_};
 
  public:
   const http2::Throttle throttle;

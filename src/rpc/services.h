@@ -32,10 +32,12 @@ inline constexpr std::string_view kWholeServer = "";
 inline constexpr std::string_view kLogService = "log.v1.Log";
 inline constexpr std::string_view kAdminService = "cairn.v1.Admin";
 inline constexpr std::string_view kGroupsService = "cairn.v1.Groups";
+inline constexpr std::string_view kMirrorsService = "cairn.v1.Mirrors";
 inline constexpr std::string_view kQueuesService = "cairn.v1.Queues";
 inline constexpr std::string_view kTransactionsService = "cairn.v1.Transactions";
-inline constexpr std::array kHealthServices = {
-    kWholeServer, kLogService, kAdminService, kGroupsService, kQueuesService, kTransactionsService};
+inline constexpr std::array kHealthServices = {kWholeServer,        kLogService,     kAdminService,
+                                               kGroupsService,      kMirrorsService, kQueuesService,
+                                               kTransactionsService};
 
 struct ServicesOptions {
   // Threads that fetches block on. One per core keeps the page cache and the disk busy.

@@ -17,6 +17,7 @@
 
 #include "broker/broker.h"
 #include "cluster/node/commands.h"
+#include "cluster/node/mirror_lags.h"
 #include "cluster/node/node_core.h"
 #include "cluster/node/partition_routes.h"
 #include "cluster/node/tenants.h"
@@ -78,6 +79,8 @@ class Node final : public broker::Broker {
   Reassignments& reassignments() { return *reassignments_; }
   Standing& standing() { return *standing_; }
   Tenants& tenants() { return tenants_; }
+  MirrorLags& mirror_lags() { return mirror_lags_; }
+  const MirrorLags& mirror_lags() const { return mirror_lags_; }
   Retention& retention() { return *retention_; }
   ClockDesk& clock_desk() { return *clock_desk_; }
   LossAcceptance& loss_acceptance() { return *loss_acceptance_; }
@@ -233,6 +236,7 @@ class Node final : public broker::Broker {
   const std::unique_ptr<Joining> joining_;
   const std::unique_ptr<PeerHandler> peer_handler_;
   Tenants tenants_{core_, commands_};
+  MirrorLags mirror_lags_{core_.clock};
   const std::unique_ptr<ShortageTeller> shortage_teller_;
   const std::unique_ptr<Reports> reports_;
   const std::unique_ptr<ClockDesk> clock_desk_;

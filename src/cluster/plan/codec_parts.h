@@ -78,6 +78,7 @@ struct FieldList<broker::TopicMirror> {
     v("back_producer_id", self.back_producer_id, field::Range(-1, INT64_MAX));
     v("epoch", self.epoch, field::Range(0, INT32_MAX).IfSet());
     v("keeps_all", self.keeps_all, field::IfSet());
+    v("scope", self.scope, field::Range(0, INT32_MAX).IfSet());
   }
 };
 

@@ -63,6 +63,31 @@ TEST(FeaturesTest, MirrorTopicsWaitForVersion4AndSurviveTheCodec) {
   }
 }
 
+TEST(FeaturesTest, AMirrorScopeWaitsForVersion6AndLastsUntilAnAdoption) {
+  AlterTopic alter;
+  broker::TopicMirror mirror{.source_address = "east:8400",
+                             .source_cluster_id = "east",
+                             .source_topic_id = "",
+                             .epoch = 1,
+                             .scope = broker::TopicMirror::kHasScope};
+  alter.settings.mirror = broker::SharedMirror(mirror);
+  Command command = alter;
+  EXPECT_TRUE(absl::IsFailedPrecondition(FitToAllNodes(ClusterOf("0.6.0", "0.5.0"), command)));
+  EXPECT_TRUE(FitToAllNodes(ClusterOf("0.6.0", "0.6.0"), command).ok());
+  EXPECT_TRUE(DecodeCommand(Encode(command)).value() == command);
+
+  broker::TopicSettings settings = broker::Apply({}, alter.settings);
+  mirror.scope = 0;
+  mirror.promoted_ends = {7};
+  alter.settings.mirror = broker::SharedMirror(mirror);
+  settings = broker::Apply(settings, alter.settings);
+  EXPECT_EQ(settings.mirror->scope, broker::TopicMirror::kHasScope);
+  mirror.promoted_ends.clear();
+  mirror.epoch = 2;
+  alter.settings.mirror = broker::SharedMirror(mirror);
+  EXPECT_EQ(broker::Apply(settings, alter.settings).mirror->scope, 0);
+}
+
 TEST(FeaturesTest, TheCopyRateWaitsForVersion4ButTheGraceTimeDoesNot) {
   ChangeSettings change;
   change.grace_ms = 1'000;

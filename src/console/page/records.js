@@ -1,6 +1,6 @@
 // The record browser. Browsing is a search without a condition: the node searches for a moment and says where to continue, so the
 // page can show progress, and stops by not asking again.
-import { ask, askAnew } from "./ask.js";
+import { ask, askAnew, call } from "./ask.js";
 import { buttonById, byId, confirmAction, el, formById, inputById, setAttribute, setText } from "./dom.js";
 import { download } from "./download.js";
 import { count, moment, plural } from "./format.js";
@@ -150,8 +150,10 @@ function startSearch() {
   setText(byId("records-range"), "");
   byId("records-warning").hidden = byId("produce").hidden = true;
   byId("records-tools").hidden = false;
-  actionsOn(place.topic).then((actions) => {
-    if (search.place === place) byId("produce").hidden = !actions.includes("produce") || ["__groups", "__transactions"].includes(place.topic);
+  // If the question fails, the node still rejects a record for a mirror topic.
+  const readOnly = call("cairn.v1.Mirrors/ListMirrors", { topic: place.topic }).then(({ mirrors = [] }) => mirrors.some(({ promoted }) => !promoted), () => false);
+  Promise.all([actionsOn(place.topic), readOnly]).then(([actions, isMirror]) => {
+    if (search.place === place) byId("produce").hidden = isMirror || !actions.includes("produce") || ["__groups", "__transactions"].includes(place.topic);
   });
 }
 

@@ -9,7 +9,7 @@ import { produceRecord } from "./produce.js";
 import { browseRecords } from "./records.js";
 import { actionsOn, may } from "./session.js";
 import { actionColumn, makeTable, showTiles, stateCell } from "./tables.js";
-import { figuresOf, offsetsIn, recordsText, replicaLagOf, stateOf } from "./topics.js";
+import { figuresOf, isReadOnly, mirrorText, offsetsIn, recordsText, replicaLagOf, stateOf } from "./topics.js";
 import { goTo, viewArgument } from "./views.js";
 
 /** @type {{name: string, topic?: any, described?: any, actions?: string[], error?: string} | undefined} */
@@ -17,6 +17,7 @@ let loaded;
 let refresh = () => {};
 let tables;
 let consumersNote;
+let mirrorNote;
 
 export async function loadTopic(name, signal) {
   let result;
@@ -83,9 +84,9 @@ function settingsOf({ settings, inheritedSettings = [], settingsHidden }) {
 // The nodes write internal topics themselves, and reject every change to them.
 function buttonsOf({ name, topic, actions }) {
   const changes = topic.internal ? [] : [
-    { label: "Produce…", needs: "produce", act: () => produceRecord(name, refresh) },
+    ...(isReadOnly(topic) ? [] : [{ label: "Produce…", needs: "produce", act: () => produceRecord(name, refresh) }]),
     ...(loaded.described.settingsHidden ? [] : [{ label: "Edit…", needs: "alter", act: () => alterTopic(loaded.described, refresh) }]),
-    ...(loaded.described.settings.cleanupPolicy === "CLEANUP_POLICY_COMPACT" ? [] : [{ label: "Empty…", needs: "delete", act: () => emptyTopic(name, refresh) }]),
+    ...(loaded.described.settings.cleanupPolicy === "CLEANUP_POLICY_COMPACT" || isReadOnly(topic) ? [] : [{ label: "Empty…", needs: "delete", act: () => emptyTopic(name, refresh) }]),
     { label: "Delete…", needs: "delete", act: () => deleteTopic(name, () => goTo("topics")) },
   ];
   return [{ label: "Browse records", needs: "consume", act: () => browseRecords(name) }, ...changes].filter(({ needs }) => actions.includes(needs));
@@ -94,6 +95,8 @@ function buttonsOf({ name, topic, actions }) {
 /** @param {() => void} onChange */
 export function setUpTopicPage(onChange) {
   refresh = onChange;
+  mirrorNote = el("p", { class: byId("topic-two-replicas").className, id: "topic-mirror" });
+  byId("topic-two-replicas").before(mirrorNote);
   consumersNote = el("p", { class: "note" });
   tables = {
     consumers: makeTable("Consumer groups of the topic", [
@@ -128,6 +131,8 @@ export function showTopicPage(measured, groups) {
   setText(byId("topic-error"), error ?? "");
   for (const id of ["topic-actions", "topic-facts", "topic-sections"]) byId(id).hidden = topic === undefined;
   byId("topic-two-replicas").hidden = topic?.replication_factor !== 2;
+  mirrorNote.hidden = topic === undefined || !isReadOnly(topic);
+  setText(mirrorNote, mirrorNote.hidden ? "" : mirrorText(topic.mirror));
   if (topic === undefined) return;
   reconcile(byId("topic-actions"), buttonsOf(/** @type {Required<typeof loaded>} */ (loaded)), ({ label }) => `${name} ${label}`,
     ({ label, act }) => ({ element: el("button", { type: "button", onclick: act }, label), update: () => {} }));

@@ -1,6 +1,6 @@
 // The list of topics, page by page. The node filters them, because there may be thousands.
 import { byId, el, inputById, reconcile, setText } from "./dom.js";
-import { bytes, count, kNothing, short, totalOf } from "./format.js";
+import { bytes, count, kNothing, short, span, totalOf } from "./format.js";
 import { createTopic } from "./manage.js";
 import { kMaxQueryLength, kMetricsOfColumn, partitionKey } from "./metrics.js";
 import { kPageSize, makePager } from "./pager.js";
@@ -84,21 +84,42 @@ export function figuresOf(topic, measured, groups) {
   };
 }
 
+// A running mirror reports several times within this time.
+const kStaleMirrorMs = 30_000;
+
+export const isReadOnly = ({ mirror }) => Boolean(mirror) && !mirror.promoted;
+
+function mirrorStateOf({ lag }) {
+  if (lag === null) return ["mirror lag unknown", "warn"];
+  const age = `${span(lag.age_ms / 1000)} ago`;
+  if (lag.stopped) return [`mirror stopped, ${age}`, "bad"];
+  if (lag.age_ms > kStaleMirrorMs) return [`last mirror report ${age}`, "warn"];
+  if (lag.ms > kStaleMirrorMs) return [`${span(lag.ms / 1000)} behind source, ${age}`, "warn"];
+  return [`${short(lag.offsets)} behind source, ${age}`, "ok"];
+}
+
+/** The sentences that the page of a read-only mirror topic begins with. */
+export function mirrorText({ source_address: source, lag }) {
+  return `This is a read-only mirror of ${source}. ${lag === null ? "Its lag is unknown: no mirror process has reported to this node."
+    : `Its lag was ${count(lag.offsets)} offsets (${span(lag.ms / 1000)}), reported ${span(lag.age_ms / 1000)} ago.`}`;
+}
+
 export function stateOf(topic) {
   if (topic.leaderless > 0) return [`${count(topic.leaderless)} without leader`, "bad"];
   if (topic.under_replicated === null) return ["unknown", "warn"];
   if (topic.under_replicated > 0) return [`${count(topic.under_replicated)} under-replicated`, "warn"];
-  return ["in sync", "ok"];
+  return isReadOnly(topic) ? mirrorStateOf(topic.mirror) : ["in sync", "ok"];
 }
 
 function makeTopic({ topic: { name, internal }, figures: first }) {
-  const badge = el("span", { class: "badge" }, internal ? "internal" : "compacted");
+  const badge = el("span", { class: "badge" });
   const cells = Object.keys(first).map((label) => el("td", { role: "cell", class: "number", "data-label": label }));
   const state = stateCell(stateOf)();
   const element = el("tr", { role: "row" }, el("th", { role: "rowheader", scope: "row" }, el("a", { class: "code", href: `#topic/${name}` }, name), " ", badge),
     ...cells, el("td", { role: "cell", "data-label": "State" }, state.element));
   const update = ({ topic, figures }) => {
-    badge.hidden = !topic.internal && !topic.compacted;
+    setText(badge, isReadOnly(topic) ? "mirror" : internal ? "internal" : "compacted");
+    badge.hidden = !topic.internal && !topic.compacted && !isReadOnly(topic);
     Object.values(figures).forEach((text, i) => setText(cells[i], text));
     state.update(topic);
   };

@@ -23,6 +23,7 @@ using google::protobuf::FileDescriptor;
 
 constexpr std::array kServices = {"cairn.v1.Admin",
                                   "cairn.v1.Groups",
+                                  "cairn.v1.Mirrors",
                                   "cairn.v1.Queues",
                                   "cairn.v1.Transactions",
                                   "grpc.health.v1.Health",
