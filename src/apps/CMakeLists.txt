@@ -24,6 +24,7 @@ cairn_layer(apps EXCEPTIONS
        commands/state.cc state/kafka_state.cc state/source_state.cc mirror/mirror_access.cc
        commands/schema.cc schema/registry_client.cc schema/schema_import.cc schema/record_encoder.cc schema/topic_review.cc
        backup/restore_schemas.cc backup/saved_schemas.cc mirror/mirror_schemas.cc mirror/source_schemas.cc
+       commands/cluster_health.cc commands/cluster_init.cc mirror/standby_view.cc mirror/stored_scope.cc
   DEPENDS cairn::server cairn::client_tools cairn::sim cairn::backup cairn::mirror cairn::archive cairn::security cairn::json absl::time absl::strings
           CLI11::CLI11 PkgConfig::libarchive PkgConfig::rdkafka)
 

@@ -72,7 +72,7 @@ Omissions FindWithGroups(GroupStore& store, Inventory inventory, const TopicSele
   const absl::Status groups = ReadGroupTopics(store, inventory);
   Omissions found = FindOmissions(inventory, selection);
   if (!groups.ok())
-    found.warnings.push_back(base::StrCat("not all groups were checked: ", groups.message()));
+    found.unchecked.push_back(base::StrCat("not all groups were checked: ", groups.message()));
   return found;
 }
 
@@ -153,8 +153,8 @@ absl::StatusOr<Omissions> ReadOmissions(const Context& context, const TopicSelec
   const absl::StatusOr<SourceMetadata> metadata = ReadMetadata(kafka, {});
   if (!metadata.ok()) {
     if (!selection.is_implicit() && selection.metadata_request().empty()) return metadata.status();
-    return Omissions{.warnings = {base::StrCat("the source's other topics were not checked: ",
-                                               metadata.status().message())}};
+    return Omissions{.unchecked = {base::StrCat("the source's other topics were not checked: ",
+                                                metadata.status().message())}};
   }
   Inventory inventory;
   for (const auto& [name, topic] : metadata->topics) inventory.source_topics.insert(name);

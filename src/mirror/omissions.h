@@ -16,8 +16,9 @@ namespace cairn::mirror {
 struct Omissions {
   // Selected data, or the state of an application that reads it. Each line names a topic.
   std::vector<std::string> missing;
-  // What may be left out on purpose, cannot be copied, or could not be checked.
+  // What may be left out on purpose, or cannot be copied.
   std::vector<std::string> warnings;
+  std::vector<std::string> unchecked;
 };
 
 // On the way back, the "source" is this cluster, and the mirror topics are those that are copied.

@@ -153,14 +153,19 @@ class Verifier {
     CAIRN_RETURN_IF_ERROR(mirror.status());
 
     const std::optional<Difference>& difference = compared->difference;
+    // The comparison ends at an open transaction of the source, as the mirror did.
+    const uint64_t compared_end = std::min(source.stable_end, mirror->end);
     const bool differs_after_promotion =
         index < promoted.size() && !back_.contains({topic.name, route.partition}) &&
-        (difference ? difference->offset >= promoted[index] : source.end > mirror->end);
+        (difference ? difference->offset >= promoted[index]
+                    : source.end > std::max(compared_end, promoted[index]));
     if (differs_after_promotion) {
-      Differs(route.name(),
-              base::StrCat("the source's offsets ", difference ? difference->offset : mirror->end,
-                           " to ", source.end - 1, " were never copied; the topic was promoted at ",
-                           promoted[index]));
+      Differs(
+          route.name(),
+          base::StrCat("the source's offsets ",
+                       difference ? difference->offset : std::max(compared_end, promoted[index]),
+                       " to ", source.end - 1, " were never copied; the topic was promoted at ",
+                       promoted[index]));
     } else if (difference) {
       Differs(route.name(), difference->ToString());
     } else if (promoted.empty() && source.end < mirror->end) {
@@ -231,7 +236,8 @@ class Verifier {
   absl::Status VerifyConfigs(const broker::TopicInfo& topic) {
     const absl::StatusOr<Configs> source = ReadConfigs(kafka_, {topic.name}).at(topic.name);
     if (absl::IsPermissionDenied(source.status())) {
-      Warn(topic.name, base::StrCat("its configs were not checked: ", source.status().message()));
+      result_.unchecked.push_back(
+          base::StrCat(topic.name, ": its configs were not checked: ", source.status().message()));
       return absl::OkStatus();
     }
     CAIRN_RETURN_IF_ERROR(source.status());
@@ -271,7 +277,14 @@ class Verifier {
     GroupSnapshot snapshot;
     CAIRN_RETURN_IF_ERROR(
         context_.Retry([&] { return (snapshot = sync.Take(EpochsOf(topics))).status; }));
-    warnings_.insert(snapshot.warnings.begin(), snapshot.warnings.end());
+    for (const std::string& line : snapshot.warnings) {
+      // In this direction, each one names something that could not be read.
+      if (direction == Direction::kToMirror) {
+        result_.unchecked.push_back(line);
+      } else {
+        warnings_.insert(line);
+      }
+    }
     if (direction == Direction::kToMirror && !snapshot.groups.empty()) {
       CAIRN_RETURN_IF_ERROR(context_.Retry([&] { return ReadEnds(topics); }));
     }

@@ -22,7 +22,8 @@ struct VerifiedPartition {
 struct Verification {
   std::vector<VerifiedPartition> partitions;
   std::vector<std::string> differences;  // each names its partition, topic or group
-  std::vector<std::string> warnings;     // what differs on purpose, or could not be checked
+  std::vector<std::string> warnings;     // what differs on purpose
+  std::vector<std::string> unchecked;
 };
 
 // In offsets. Any thread may read it while Verify runs.

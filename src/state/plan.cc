@@ -110,7 +110,7 @@ class Planner {
     if (!options_.deletes_topics) return;
     for (const auto& [name, topic] : *current_.topics) {
       if (wanted_.topics->contains(name) || name == broker::kDefaultTopic) continue;
-      if (name == broker::kSchemasTopic && writer != registry.end()) continue;
+      if (name == broker::kSchemasTopic) continue;  // whichever registry writes it
       plan_.changes.push_back({Action::kDelete, TopicSubject(name), {}, TopicEdit{name}});
     }
   }

@@ -35,6 +35,8 @@ cairn_script_test(interop/casbin-decides-as-we-do
   COMMAND tests/interop/run-casbin $<TARGET_FILE:casbin_agent> ${CMAKE_BINARY_DIR}/interop-casbin LABELS interop TIMEOUT 300)
 cairn_script_test(interop/administration-in-the-console
   COMMAND tests/interop/run console_admin_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium kcat LABELS interop TIMEOUT 600)
+cairn_script_test(interop/a-standby-in-the-console
+  COMMAND tests/interop/run console_standby_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium LABELS interop TIMEOUT 300)
 cairn_script_test(interop/schemas-in-the-console
   COMMAND tests/interop/run console_schemas_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium LABELS interop TIMEOUT 300)
 cairn_script_test(interop/queues-in-the-console

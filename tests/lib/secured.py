@@ -46,6 +46,19 @@ def allow_commands(user: str, operations: tuple[str, ...], names: str) -> list[l
             for resource, flag in RESOURCE_FLAGS.items() if (allowed := [operation for kind, operation in needed if kind == resource])]
 
 
+@functools.cache
+def commands() -> dict[str, dict[str, list[str]]]:
+    """For each command of the manual's table, its ACL operations by resource type."""
+    section = (ROOT / "docs/ops/permissions.md").read_text(encoding="utf-8").partition("\n## Commands")[2].partition("\n## ")[0]
+    rows = [[re.findall("`([^`]+)`", cell) for cell in line.split("|")[1:-1]] for line in section.splitlines() if line.startswith("| `")]
+    return {command: dict(zip(("topic", "group", "cluster"), row[1:], strict=True)) for row in rows for command in row[0]}
+
+
+def grants_for(user: str, command: str, names: str) -> list[list[str]]:
+    return [["acl", "allow", user, ",".join(allowed), RESOURCE_FLAGS[resource], *([] if resource == "cluster" else [names])]
+            for resource, allowed in commands()[command].items() if allowed]
+
+
 def password_file(directory: Path, user: str) -> str:
     path = directory / f"{user}.password"
     if not path.exists():

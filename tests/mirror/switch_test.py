@@ -136,6 +136,15 @@ class SwitchTest(unittest.TestCase):
         self.east.run(*self.adopt)
         self.assertEqual(self.offset(self.east), 6)
 
+    def test_verify_reports_the_records_after_an_open_transaction(self):
+        transaction = Transaction(self.east, self.topic, ["open"])
+        produce(self.east, self.topic, 0, 5)
+        self.west.run(*self.once)
+        self.west.run(*self.promote, "--force")
+        produce(self.west, self.topic, 0, 20)
+        self.west.fails("mirror", "verify", self.topic, saying="offsets 10 to 15 were never copied")
+        transaction.end(commits=False)
+
     def test_a_late_marker_is_acknowledged_and_not_written(self):
         transaction = Transaction(self.east, self.topic, ["open"])
         self.east.call_until_ok("cairn.v1.Admin/AlterTopic", {"name": self.topic, "settings": {"mirror": {"sourceAddress": self.west.address}}})

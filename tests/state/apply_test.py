@@ -88,6 +88,42 @@ class ApplyTest(SitesTest):
         apply(east, document, "--reset-offsets")
         self.assertEqual(offsets(east, "billing"), {"orders": 3})
 
+    def test_applying_an_export_twice_skips_no_record(self):
+        west = Cairn(self.lab, "west")
+        document = "topics: {orders: {partitions: 1}}\noffsets: {billing: {orders: {0: 6}}, mailers: {orders: {0: {start: 6}}}}"
+        self.assertIn("starts at the first record", west.attempt("apply", "-", stdin=document).stderr)
+        fill(west, "orders")
+        self.assertEqual(apply(west, document), "no changes\n")
+        for reader in (("--group", "billing"), ("--queue", "mailers")):
+            self.assertEqual(west.run("consume", "orders", *reader), "record\n" * 10)
+
+    def test_the_topic_of_another_registry_is_not_deleted(self):
+        east = self.secure("east")
+        east.run("topic", "create", "_schemas", "--cleanup-policy", "compact")
+        delete_topics(east)
+        east.run("topic", "describe", "_schemas")
+
+    def test_a_quota_prefix_may_end_with_a_star(self):
+        east, document = Cairn(self.lab, "east"), "quotas: [{topic_prefix: 'bulk-*', partitions: 2}]"
+        self.assertIn("+ quota of topics bulk-*: partitions 2", apply(east, document))
+        self.assertEqual(apply(east, document), "no changes\n")
+        east.fails("topic", "create", "bulk-logs", "--partitions", "5", saying="quota")
+        east.fails("apply", "-", stdin="quotas: [{topic_prefix: 'a*', partitions: 2}, {topic_prefix: a, partitions: 3}]", saying="line 1.*twice")
+
+    def test_literal_stars_are_reported_kept_and_removable(self):
+        east = self.secure("east")
+        rules = "".join(f"- {{principal: 'User:a', allow: read, resource: group, {name}}}\n" for name in ("name: 'a-*'", "prefix: 'b-*'", "prefix: a-"))
+        done = east.attempt("apply", "-", stdin=f"quotas: [{{topic_prefix: 'a-**', partitions: 2}}]\nacls:\n{rules}")
+        self.assertEqual(done.stderr.count("is not a wildcard"), 3, done.stderr)
+        self.assertIn('group "a-*" (literal)', east.run("acl", "list"))
+        self.assertIn("(literal)", east.run("quota", "list"))
+        self.assertIn("a-**", exported := east.run("export"))
+        for document in (exported, "quotas: [{topic_prefix: 'a-*', partitions: 2}]"):
+            self.assertEqual(apply(east, document), "no changes\n")
+        east.run("quota", "remove", "--topics", "a-*", "--literal")
+        east.run("acl", "remove", "allow", "a", "read", "--groups", "a-*,b-*", "--literal")
+        self.assertEqual(east.run("acl", "list"), "allow User:a read on group a-*\n")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -5,6 +5,7 @@ import tempfile
 import unittest
 
 from harness import Cairn, Lab
+from secured import grants_for
 
 CAIRN = sys.argv.pop(1)
 
@@ -14,6 +15,7 @@ class SitesTest(unittest.TestCase):
 
     def setUp(self) -> None:
         self.lab = self.enterContext(Lab(CAIRN, self.enterContext(tempfile.TemporaryDirectory())))
+        self.lab.environment["XDG_CONFIG_HOME"] = str(self.lab.directory / "config")
 
     def login(self, user: str) -> tuple[str, ...]:
         return ("--user", user, "--password-file", self.lab.write(user, f"password-of-{user}\n"))
@@ -30,6 +32,12 @@ class SitesTest(unittest.TestCase):
     def add_user(self, site: Cairn, user: str, *rule: str) -> Cairn:
         site.run("user", "set", user, "--new-password-file", self.login(user)[-1])
         site.run("acl", "allow", user, *rule)
+        return self.as_user(site, user)
+
+    def add_user_for(self, site: Cairn, user: str, command: str, names: str) -> Cairn:
+        """With exactly the permissions that the manual states for the command."""
+        for words in grants_for(user, command, names):
+            self.add_user(site, *words[2:])
         return self.as_user(site, user)
 
     def add_shop(self, site: Cairn) -> None:

@@ -11,7 +11,9 @@
 #include "apps/balance_text.h"
 #include "apps/cluster_json.h"
 #include "apps/command.h"
+#include "apps/commands/cluster_setup.h"
 #include "apps/find_node.h"
+#include "apps/mirror/standby_view.h"
 #include "apps/number_flag.h"
 #include "apps/report.h"
 #include "apps/why_text.h"
@@ -91,14 +93,14 @@ void PrintText(const PartitionStateInfo& partition) {
   std::cout << '\n';
 }
 
-void PrintText(const ClusterInfo& cluster) {
+void PrintText(const ClusterInfo& cluster, std::string_view standby) {
   size_t short_of_copies = 0;
   size_t without_leader = 0;
   for (const auto& partition : cluster.partitions) {
     if (partition.under_replicated) ++short_of_copies;
     if (partition.leader == 0) ++without_leader;
   }
-  std::cout << "cluster " << cluster.id << "\n";
+  std::cout << "cluster " << cluster.id << "\n" << standby;
   std::vector<std::vector<std::string>> rows;
   rows.reserve(cluster.nodes.size());
   for (const NodeInfo& node : cluster.nodes) rows.push_back(NodeCells(cluster, node));
@@ -112,12 +114,16 @@ void PrintText(const ClusterInfo& cluster) {
   if (short_of_copies > 0) std::cout << "run `cairn cluster why` to see what is pending\n";
 }
 
-absl::Status Status(Admin& admin, const ClusterFlags& flags) {
-  CAIRN_ASSIGN_OR_RETURN(const ClusterInfo cluster, admin.DescribeCluster(flags.topic));
+absl::Status Status(StandbyReader& reader, const ClusterFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const ClusterInfo cluster, reader.admin.DescribeCluster(flags.topic));
+  CAIRN_ASSIGN_OR_RETURN(const client::Mirrors mirrors, reader.List(flags.topic));
   if (flags.client.output == OutputFormat::kJson) {
-    std::cout << base::DumpJson(ToJson(cluster)) << '\n';
+    Json json = ToJson(cluster);
+    for (const auto& [name, mirror] : mirrors.topics)
+      json["mirrors"][name] = MirrorStateJson(mirror);
+    std::cout << base::DumpJson(json) << '\n';
   } else {
-    PrintText(cluster);
+    PrintText(cluster, StandbyLines(mirrors));
   }
   return absl::OkStatus();
 }
@@ -316,8 +322,10 @@ void AddBalanceCommands(CLI::App& cluster, Chosen& chosen) {
 void AddClusterCommand(CLI::App& app, Chosen& chosen) {
   CLI::App* cluster = app.add_subcommand("cluster", "Show and manage the nodes of a cluster");
   cluster->require_subcommand(1);
+  AddClusterInitCommand(*cluster, chosen);
+  AddClusterHealthCommand(*cluster, chosen);
 
-  auto [status, status_flags] = AddAdminSubcommand<ClusterFlags>(
+  auto [status, status_flags] = AddAdminSubcommand<ClusterFlags, StandbyReader>(
       *cluster, chosen, "status", "Show the nodes, and the leader and replicas of each partition",
       Status);
   status->add_option("--topic", status_flags->topic, "Show only the partitions of this topic")

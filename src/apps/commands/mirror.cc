@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,6 +37,7 @@ namespace cairn::apps {
 namespace {
 
 constexpr int64_t kMirrorPollMs = 50;
+constexpr int64_t kLagReportMs = 3'000;
 
 struct MirrorFlags {
   ClientFlags client;
@@ -51,8 +53,8 @@ struct MirrorFlags {
   bool yes = false;
   bool data_only = false;
   bool without_schemas = false;
-  bool copies_access = false;
-  AccessCopy access;
+  bool no_access = false;
+  client::MirrorScope scope;
   mirror::PromoteOptions promote;
 
   mirror::Retention retention() const {
@@ -142,6 +144,17 @@ absl::Status Supervise(const MirrorJob& job, const Copying& copying, const Stopw
   return job.flags.once && Interrupted() ? absl::CancelledError("interrupted") : result;
 }
 
+std::map<std::string, broker::MirrorLag> LagsOf(const mirror::RunStats& stats) {
+  std::map<std::string, broker::MirrorLag> lags;
+  for (const mirror::TopicStats& topic : stats.topics) {
+    // Before the first comparison, the lag is unknown.
+    if (topic.error.ok() && (topic.partitions == 0 || topic.checked_partitions < topic.partitions))
+      continue;
+    lags[topic.topic] = {topic.lag_offsets, topic.lag_ms, !topic.error.ok()};
+  }
+  return lags;
+}
+
 absl::Status RunMirror(const MirrorJob& job) {
   const MirrorFlags& flags = job.flags;
   const Stopwatch watch;
@@ -155,23 +168,30 @@ absl::Status RunMirror(const MirrorJob& job) {
                                if (job.schemas != nullptr) job.schemas->Admit(followed, local);
                              }},
                         flags.rate);
-  std::optional<env::TaskThread> access_thread;  // joined after the stop
+  // Both are joined after the stop.
+  std::optional<env::TaskThread> access_thread;
+  std::optional<env::TaskThread> lag_thread;
   const absl::Cleanup stop = [&job] { job.stop.Set(); };
   CAIRN_RETURN_IF_ERROR(mirror.Start());
   if (mirror.Stats().topics.empty()) job.log.Line("no topic to mirror matches at present");
-  AccessCopy access = flags.access;
-  access.dry_run = flags.dry_run;
+  AccessCopy access{.dry_run = flags.dry_run};
+  if (flags.scope.access || flags.no_access) access.scope = flags.scope;
   const auto with_access = [&](absl::Status status) {
-    if (flags.copies_access) status.Update(job.access.Copy(access));
+    status.Update(job.access.Copy(access));
     return status;
   };
   if (flags.dry_run) return with_access(TotalOf(mirror.Stats()).error);
   CatchInterrupts();
   mirror.Follow();
   if (!flags.once) mirror.FollowGroups();
-  if (!flags.once && flags.copies_access) {
-    access_thread.emplace("mirror-access").Post([&job] { job.access.Follow(job.flags.access); });
+  if (!flags.once) {
+    access_thread.emplace("mirror-access").Post([&job, access] { job.access.Follow(access); });
   }
+  lag_thread.emplace("mirror-lag").Post([&job, &mirror] {
+    client::LagReporter reporter(job.context.target.client());
+    while (job.stop.Pause(kLagReportMs)) reporter.Report(LagsOf(mirror.Stats()));
+    if (!Interrupted()) reporter.Report(LagsOf(mirror.Stats()));
+  });
   return Supervise(job,
                    {.step = [] { WaitInterrupted(kMirrorPollMs); },
                     .stats = [&] { return mirror.Stats(); },
@@ -185,12 +205,21 @@ absl::Status RunMirror(const MirrorJob& job) {
                    watch);
 }
 
+void LogWarnings(const MirrorJob& job, const std::vector<std::string>& lines) {
+  for (const std::string& line : lines) job.log.Line("warning: " + line);
+}
+
+void AppendLines(std::vector<std::string>& to, const std::vector<std::string>& lines) {
+  to.insert(to.end(), lines.begin(), lines.end());
+}
+
 // Logs the warnings, and returns what is missing.
 absl::StatusOr<std::vector<std::string>> FindMissing(const MirrorJob& job) {
   CAIRN_ASSIGN_OR_RETURN(
       mirror::Omissions found,
       mirror::ReadOmissions(job.context, mirror::TopicSelection(job.flags.topics), job.topics));
-  for (const std::string& warning : found.warnings) job.log.Line("warning: " + warning);
+  LogWarnings(job, found.warnings);
+  LogWarnings(job, found.unchecked);
   return std::move(found.missing);
 }
 
@@ -211,6 +240,13 @@ absl::Status CopyBack(const MirrorJob& job) {
     if (topic.settings.mirror->is_promoted()) continue;
     return mirror::Stopped(
         base::StrCat(topic.name, " is not promoted; run `cairn mirror promote`"));
+  }
+  CAIRN_ASSIGN_OR_RETURN(const client::Mirrors marks, client::ListMirrors(context.target.client()));
+  if (std::ranges::any_of(marks.topics, [&](const auto& one) {
+        return selection.Matches(one.first) && one.second.scope && one.second.scope->access;
+      })) {
+    job.log.Line(
+        "warning: users, ACLs and quotas are not copied back; repeat their changes at the source");
   }
   mirror::BackCopier copier(context, topics, job.flags.max_gap);
   CAIRN_RETURN_IF_ERROR(copier.Start());
@@ -243,8 +279,36 @@ void WarnOfAccess(const MirrorJob& job) {
     return job.log.Line(base::StrCat("warning: users, ACLs and quotas were not checked: ",
                                      found.status().message()));
   }
-  for (const std::string& line : found->missing) job.log.Line("warning: " + line);
-  for (const std::string& line : found->warnings) job.log.Line("warning: " + line);
+  for (const auto* lines : {&found->differences, &found->warnings, &found->unchecked})
+    LogWarnings(job, *lines);
+}
+
+// Changes nothing: only `run` copies and deletes access rules.
+absl::Status RequireSameAccess(const MirrorJob& job) {
+  constexpr int64_t kCatchUpMs = 12'000;  // a running mirror copies them within this time
+  constexpr int64_t kPauseMs = 1'000;
+  const auto is_promoted = [](const auto& topic) { return topic.settings.mirror->is_promoted(); };
+  if (std::ranges::all_of(job.topics, is_promoted)) return absl::OkStatus();
+  CAIRN_ASSIGN_OR_RETURN(const StoredScope stored, job.access.ReadScope());
+  if (!stored.is_exact()) {
+    WarnOfAccess(job);
+    return absl::OkStatus();
+  }
+  const int64_t deadline_ms =
+      job.context.NowMs() + std::min(kCatchUpMs, job.context.source.timeout_ms);
+  AccessFindings found;
+  do {
+    CAIRN_ASSIGN_OR_RETURN(found, job.access.Compare(job.topics));
+  } while (found.blocks_promotion && !found.is_unverified && job.context.NowMs() < deadline_ms &&
+           job.stop.Pause(kPauseMs));
+  for (const auto* lines : {&found.differences, &found.warnings, &found.unchecked})
+    LogWarnings(job, *lines);
+  if (!found.blocks_promotion) return absl::OkStatus();
+  return mirror::Stopped(base::StrCat(
+      "users, ACLs or quotas ",
+      found.is_unverified ? "could not be compared" : "differ from the source",
+      ", so revoked access could return; copy them with `cairn mirror run`, adding --access "
+      "--delete-access for those that exist only here, or skip this check with --data-only"));
 }
 
 absl::StatusOr<MirrorSchemas::Findings> CheckSchemas(const MirrorJob& job) {
@@ -269,10 +333,10 @@ absl::Status VerifySchemas(const MirrorJob& job, mirror::Verification& result) {
   for (int i = 0; i < kRepeats && !found.missing.empty() && job.stop.Pause(kPauseMs); ++i) {
     CAIRN_ASSIGN_OR_RETURN(found, CheckSchemas(job));
   }
-  for (const auto* lines : {&found.conflicts, &found.missing})
-    result.differences.insert(result.differences.end(), lines->begin(), lines->end());
-  for (const auto* lines : {&found.warnings, &found.unchecked})
-    result.warnings.insert(result.warnings.end(), lines->begin(), lines->end());
+  AppendLines(result.differences, found.conflicts);
+  AppendLines(result.differences, found.missing);
+  AppendLines(result.warnings, found.warnings);
+  AppendLines(result.unchecked, found.unchecked);
   return absl::OkStatus();
 }
 
@@ -311,17 +375,28 @@ absl::Status VerifyMirror(const MirrorJob& job) {
   job.log.EndProgress();
   CAIRN_RETURN_IF_ERROR(result.status());
   CAIRN_RETURN_IF_ERROR(VerifySchemas(job, *result));
-  for (const std::string& warning : result->warnings) job.log.Line("warning: " + warning);
-  CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> missing, FindMissing(job));
-  result->differences.insert(result->differences.end(), missing.begin(), missing.end());
+  CAIRN_ASSIGN_OR_RETURN(
+      const mirror::Omissions omitted,
+      mirror::ReadOmissions(job.context, mirror::TopicSelection(job.flags.topics), job.topics));
+  AppendLines(result->differences, omitted.missing);
+  AppendLines(result->warnings, omitted.warnings);
+  AppendLines(result->unchecked, omitted.unchecked);
+  AccessFindings access;
   if (!job.flags.data_only) {
-    CAIRN_ASSIGN_OR_RETURN(const mirror::Omissions access, job.access.Compare(job.topics));
-    for (const std::string& line : access.warnings) job.log.Line("warning: " + line);
-    for (const std::string& line : access.missing) result->differences.push_back(line);
+    CAIRN_ASSIGN_OR_RETURN(access, job.access.Compare(job.topics));
   }
+  AppendLines(result->differences, access.differences);
+  AppendLines(result->warnings, access.warnings);
+  AppendLines(result->unchecked, access.unchecked);
+  LogWarnings(job, result->warnings);
+  LogWarnings(job, result->unchecked);
   PrintVerification(*result, job.flags.client.output);
-  if (result->differences.empty()) return absl::OkStatus();
-  return absl::DataLossError("the mirror differs from the source");
+  if (!result->differences.empty())
+    return absl::DataLossError("the mirror differs from the source");
+  if (!access.fails_verification) return absl::OkStatus();
+  return mirror::Stopped(
+      "the mirror covers users, ACLs and quotas, but this user may not compare them; --data-only "
+      "skips them");
 }
 
 absl::Status PromoteMirror(const MirrorJob& job) {
@@ -334,7 +409,8 @@ absl::Status PromoteMirror(const MirrorJob& job) {
   } else {
     CAIRN_RETURN_IF_ERROR(RequireComplete(job, "nothing was promoted"));
     CAIRN_RETURN_IF_ERROR(mirror::About("nothing was promoted", WarnOfSchemas(job, notes)));
-    WarnOfAccess(job);
+    if (!job.flags.data_only)
+      CAIRN_RETURN_IF_ERROR(mirror::About("nothing was promoted", RequireSameAccess(job)));
   }
   CAIRN_ASSIGN_OR_RETURN(const auto promoted,
                          mirror::Promote(job.context, job.topics, job.flags.promote));
@@ -351,16 +427,14 @@ using MirrorWork = absl::Status (*)(const MirrorJob&);
 absl::Status DoMirrorWork(MirrorWork work, const MirrorFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const auto connection, Connect(flags.client));
   const client::MirrorTarget target(connection);
-  SourceFlags source = flags.source;
+  CAIRN_ASSIGN_OR_RETURN(SourceFlags source, WithProfile(flags.source));
   std::vector<broker::TopicInfo> topics;
   // With an address, `back` also accepts topics that were never mirrored.
   if (work != RunMirror && (work != CopyBack || source.address.empty())) {
     CAIRN_ASSIGN_OR_RETURN(topics,
                            mirror::FindMirrorTopics(target, mirror::TopicSelection(flags.topics)));
     // Credentials go only to an address that the caller has named.
-    const bool has_secret =
-        !source.user.empty() || !source.token_file.empty() || !source.token_command.empty();
-    if (source.address.empty() && (!has_secret || flags.promote.force)) {
+    if (source.address.empty() && (!source.has_secret() || flags.promote.force)) {
       source.address = topics.front().settings.mirror->source_address;
     }
   }
@@ -428,16 +502,20 @@ void AddMirrorCommand(CLI::App& app, Chosen& chosen) {
   run->add_flag("--adopt", run_flags->adopt,
                 "Turn writable topics into mirror topics, if they are a prefix of their source")
       ->needs(once);
-  CLI::Option* const access =
-      run->add_flag("--access", run_flags->copies_access,
-                    "Also copy all ACLs, quotas and group settings of the source");
-  run->add_flag("--password-verifiers", run_flags->access.with_verifiers,
+  CLI::Option* const access = run->add_flag(
+      "--access", run_flags->scope.access,
+      "Also copy all ACLs, quotas and group settings of the source. This flag and the next two are "
+      "stored with the topics, and apply to later commands in both directions");
+  run->add_flag("--password-verifiers", run_flags->scope.with_verifiers,
                 "Also copy the users with their SCRAM credentials. Requires a super user at a "
                 "cairn source")
       ->needs(access);
-  run->add_flag("--delete-access", run_flags->access.deletes,
+  run->add_flag("--delete-access", run_flags->scope.deletes,
                 "Delete the users, ACLs, quotas and group settings that the source does not have")
       ->needs(access);
+  run->add_flag("--no-access", run_flags->no_access,
+                "Neither copy nor compare users, ACLs and quotas from now on")
+      ->excludes(access);
   run->add_flag("--dry-run", run_flags->dry_run,
                 "Show what would be created and what cannot be mirrored, and change nothing");
 
@@ -448,8 +526,7 @@ void AddMirrorCommand(CLI::App& app, Chosen& chosen) {
       *group, chosen, "verify",
       "Compare records, configs and group offsets with the source; exit with 1 if they differ",
       VerifyMirror);
-  verify->add_flag("--data-only", verify_flags->data_only,
-                   "Do not check that this cluster has the source's users, ACLs and quotas");
+  verify->add_flag("--data-only", verify_flags->data_only, "Do not compare users, ACLs and quotas");
   verify->add_flag("--keep-all", verify_flags->keep_all,
                    "Expect the retention settings of `run --keep-all`");
 
@@ -462,6 +539,8 @@ void AddMirrorCommand(CLI::App& app, Chosen& chosen) {
             "How long the source must have received no records")
       ->check(CLI::Range(int64_t{0}, int64_t{86'400'000}))
       ->capture_default_str();
+  promote->add_flag("--data-only", promote_flags->data_only,
+                    "Do not compare users, ACLs and quotas");
   AddYesFlag(*promote, promote_flags->yes);
 
   const auto [back, back_flags] = AddMirrorSubcommand(

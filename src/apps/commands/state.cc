@@ -19,7 +19,9 @@
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "base/text_encoding.h"
+#include "client/mirror_calls.h"
 #include "state/document.h"
+#include "state/written_state.h"
 
 namespace cairn::apps {
 namespace {
@@ -55,20 +57,22 @@ void PrintStateWarnings(const std::vector<std::string>& warnings) {
 
 absl::StatusOr<StateReading> ReadForExport(const StateFlags& flags) {
   const StateRequest request{flags.Select(state::AllSections()), flags.with_verifiers};
-  if (flags.source.address.empty()) {
+  CAIRN_ASSIGN_OR_RETURN(const SourceFlags source, WithProfile(flags.source));
+  if (source.address.empty()) {
     CAIRN_ASSIGN_OR_RETURN(const auto client, Connect(flags.client));
     return ReadCairnState(client, request);
   }
   const mirror::StopSignal stop;
   CAIRN_ASSIGN_OR_RETURN(
       const mirror::SourceAccess access,
-      AccessOf(flags.source, static_cast<int64_t>(flags.client.timeout_s * 1000), stop));
-  return SourceState(flags.source, access).Read(request);
+      AccessOf(source, static_cast<int64_t>(flags.client.timeout_s * 1000), stop));
+  return SourceState(source, access).Read(request);
 }
 
 absl::Status ExportState(const StateFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(StateReading read, ReadForExport(flags));
   PrintStateWarnings(read.warnings);
+  EscapeQuotaPatterns(read.state);
   std::cout << state::WriteDocument({.state = std::move(read.state)}) << std::flush;
   return std::cout ? absl::OkStatus() : absl::DataLossError("cannot write to standard output");
 }
@@ -104,9 +108,14 @@ absl::StatusOr<state::Document> ReadStateFile(const std::string& path) {
   return state::ReadDocument(text, state::ConfigCheck::kValidate);
 }
 
+using WritableLogs = std::map<std::string, std::vector<state::LogSpan>>;
+
+// `logs` gets the consumed topics as they will be after the changes. It omits mirror topics, whose
+// missing records are on their way.
 absl::StatusOr<state::PlanOptions> OptionsForApply(const std::shared_ptr<Client>& client,
                                                    const StateFlags& flags,
-                                                   const state::ClusterState& wanted) {
+                                                   const state::ClusterState& wanted,
+                                                   WritableLogs& logs) {
   state::PlanOptions options{.deletes = flags.deletes,
                              .deletes_topics = flags.deletes_topics,
                              .caller = flags.client.user};
@@ -122,9 +131,23 @@ absl::StatusOr<state::PlanOptions> OptionsForApply(const std::shared_ptr<Client>
   for (const auto& [group, offsets] : *wanted.offsets) {
     for (const auto& [place, committed] : offsets) consumed.insert(place.first);
   }
+  for (const std::string& name : consumed) {
+    if (wanted.topics && wanted.topics->contains(name))
+      logs[name].resize(static_cast<size_t>(wanted.topics->at(name).partitions));
+  }
   for (const TopicInfo& topic : topics) {
     if (!consumed.contains(topic.name)) continue;
-    CAIRN_ASSIGN_OR_RETURN(options.log_ends[topic.name], ReadLogEnds(client, topic));
+    CAIRN_ASSIGN_OR_RETURN(const auto ranges, ReadLeaderRanges(client, topic));
+    std::vector<state::LogSpan>& spans = logs[topic.name];
+    spans.resize(std::max(spans.size(), ranges.size()));
+    for (size_t i = 0; i < ranges.size(); ++i) {
+      spans[i] = {ranges[i].start, ranges[i].end};
+      options.log_ends[topic.name].push_back(ranges[i].end);
+    }
+  }
+  CAIRN_ASSIGN_OR_RETURN(const client::Mirrors mirrors, client::ListMirrors(client->impl()));
+  for (const auto& [name, mirror] : mirrors.topics) {
+    if (!mirror.promoted) logs.erase(name);
   }
   if (flags.resets_offsets) options.replaces_offsets = std::move(consumed);
   return options;
@@ -141,14 +164,22 @@ absl::StatusOr<state::Plan> PlanForApply(const std::shared_ptr<Client>& client,
   }
   if (!current.state.topics) document.state.topics.reset();
   if (!current.state.offsets) document.state.offsets.reset();
-  CAIRN_ASSIGN_OR_RETURN(const auto options, OptionsForApply(client, flags, document.state));
+  if (!current.state.acls) document.state.acls.reset();
+  if (!current.state.quotas) document.state.quotas.reset();
+  if (const absl::Status status = ResolveQuotaPatterns(current.state, document); !status.ok())
+    return InvalidStateFile(flags, status.message());
+  WritableLogs logs;
+  CAIRN_ASSIGN_OR_RETURN(const auto options, OptionsForApply(client, flags, document.state, logs));
+  const auto rewound = RewindForeignOffsets(current.state, logs, document.state);
+  const auto literal = FindLiteralPatterns(document.state);
   state::Plan plan = MakePlan(current.state, document.state, options);
   if (!plan.rejected.empty()) {
     const state::Rejection& first = plan.rejected.front();
     return InvalidStateFile(flags, base::StrCat("line ", document.lines[first.subject], ": ",
                                                 first.subject, ": ", first.why));
   }
-  plan.warnings.insert(plan.warnings.begin(), current.warnings.begin(), current.warnings.end());
+  for (const auto* lines : {&rewound, &literal, &current.warnings})
+    plan.warnings.insert(plan.warnings.begin(), lines->begin(), lines->end());
   return plan;
 }
 
@@ -231,6 +262,7 @@ void AddExportCommand(CLI::App& app, Chosen& chosen) {
                     "Include the users' SCRAM credentials. Requires a super user");
   AddSourceFlags(*command, flags->source);
   // The variable of a mirror must not change which cluster is exported.
+  command->get_option("--from-profile")->envname("");
   command->get_option("--from")->envname("")->description(
       "Export this Apache Kafka or cairn cluster instead of the one at --addr");
   FinishStateCommand(*command, chosen, flags, ExportState);

@@ -10,6 +10,7 @@
 #include "apps/cluster_json.h"
 #include "apps/command.h"
 #include "apps/interactive.h"
+#include "apps/mirror/standby_view.h"
 #include "apps/number_flag.h"
 #include "apps/records/start_position.h"
 #include "apps/report.h"
@@ -147,10 +148,11 @@ void PrintSettings(const TopicSettings& settings) {
   }
 }
 
-void PrintText(const TopicInfo& topic) {
+void PrintText(const TopicInfo& topic, std::string_view mirror = "") {
   std::cout << topic.name << "\n  id                " << topic.id << "\n  created           "
             << Rfc3339(topic.created_ms) << "\n  partitions        " << topic.partition_count
-            << "\n  replication       " << topic.replication_factor << '\n';
+            << "\n  replication       " << topic.replication_factor << '\n'
+            << mirror;
   if (topic.settings_hidden) {
     std::cout << "  settings          hidden: an ACL rule denies describe-configs\n";
   } else {
@@ -206,6 +208,21 @@ void PrintList(const std::vector<TopicInfo>& topics, OutputFormat output) {
 absl::Status PrintOr(const absl::StatusOr<TopicInfo>& topic, OutputFormat output) {
   if (topic.ok()) Print(*topic, output);
   return topic.status();
+}
+
+absl::Status DescribeWithMirror(StandbyReader& reader, const TopicFlags& flags) {
+  CAIRN_ASSIGN_OR_RETURN(const TopicInfo topic, reader.admin.DescribeTopic(flags.topic.name));
+  CAIRN_ASSIGN_OR_RETURN(const client::Mirrors mirrors, reader.List(topic.name));
+  const auto mirror = mirrors.topics.find(topic.name);
+  if (mirror == mirrors.topics.end()) return PrintOr(topic, flags.client.output);
+  if (flags.client.output == OutputFormat::kJson) {
+    Json json = ToJson(topic);
+    json["mirror"] = MirrorStateJson(mirror->second);
+    std::cout << base::DumpJson(json) << '\n';
+  } else {
+    PrintText(topic, MirrorLines(mirror->second));
+  }
+  return absl::OkStatus();
 }
 
 // For a topic whose replication factor the command has set.
@@ -318,11 +335,8 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
                                    return topics.status();
                                  });
 
-  auto [describe, describe_flags] = AddAdminSubcommand<TopicFlags>(
-      *topic, chosen, "describe", "Show a topic's settings and partitions",
-      [](Admin& admin, const TopicFlags& flags) {
-        return PrintOr(admin.DescribeTopic(flags.topic.name), flags.client.output);
-      });
+  auto [describe, describe_flags] = AddAdminSubcommand<TopicFlags, StandbyReader>(
+      *topic, chosen, "describe", "Show a topic's settings and partitions", DescribeWithMirror);
   describe->add_option("NAME", describe_flags->topic.name, "Topic name")->required();
 
   auto [alter, alter_flags] = AddAdminSubcommand<TopicFlags>(

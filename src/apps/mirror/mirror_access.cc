@@ -1,8 +1,10 @@
 #include "apps/mirror/mirror_access.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
+#include "apps/mirror/standby_view.h"
 #include "apps/state/apply_plan.h"
 #include "apps/state/cairn_state.h"
 #include "base/items.h"
@@ -58,6 +60,55 @@ bool NeedsVerifiers(const state::ClusterState& source, const state::ClusterState
          });
 }
 
+bool IsAdopted(const broker::TopicInfo& topic) {
+  return topic.settings.mirror.is_read_only() &&
+         topic.settings.mirror->epoch > broker::TopicMirror::kFirstEpoch;
+}
+
+// Equal passwords have other salts unless the verifiers are copied.
+std::vector<std::string> FindOtherPasswords(const state::ClusterState& source,
+                                            const state::ClusterState& here) {
+  std::vector<std::string> lines;
+  if (!source.users || !here.users) return lines;
+  for (const auto& [name, verifiers] : *source.users) {
+    const auto present = here.users->find(name);
+    if (present != here.users->end() && !state::HaveSameSalts(present->second, verifiers))
+      lines.push_back("user " + name + ": has another password than at the source");
+  }
+  return lines;
+}
+
+AccessFindings CompareAccess(const StateReading& source, const StateReading& here,
+                             const StoredScope& stored) {
+  AccessFindings found;
+  for (const auto& line : source.warnings)
+    found.unchecked.push_back("the check of the source " + line);
+  for (const auto& line : here.warnings)
+    found.unchecked.push_back("the check of this cluster " + line);
+  found.is_unverified = stored.has_access() && (source.was_denied || here.was_denied);
+  if (stored.has_access() && stored.scope->with_verifiers)
+    found.differences = FindOtherPasswords(source.state, here.state);
+  state::Plan plan =
+      MakePlan(here.state, source.state, {.deletes = stored.has_access() || stored.is_reversed});
+  const std::vector<std::string> missing_users = std::exchange(plan.missing_users, {});
+  found.warnings = OmissionsOf(plan);
+  for (const state::Change& change : plan.changes) {
+    if (change.action == state::Action::kDelete) {
+      (stored.is_exact() ? found.differences : found.warnings)
+          .push_back(change.subject + ": exists only here");
+    } else if (IsMissingAccess(change, here.state)) {
+      found.differences.push_back(change.subject + ": is missing here");
+    } else {
+      found.warnings.push_back(base::StrCat(
+          change.subject, " differs from the source: ", base::JoinItems(change.details, ", ")));
+    }
+  }
+  found.blocks_promotion = stored.is_exact() && (found.is_unverified || !found.differences.empty());
+  for (auto user = missing_users.rbegin(); user != missing_users.rend(); ++user)
+    found.differences.insert(found.differences.begin(), "user " + *user + ": is missing here");
+  return found;
+}
+
 }  // namespace
 
 absl::StatusOr<bool> MirrorAccess::HasAllTopics(
@@ -71,43 +122,60 @@ absl::StatusOr<bool> MirrorAccess::HasAllTopics(
   });
 }
 
-absl::StatusOr<mirror::Omissions> MirrorAccess::Compare(
-    const std::vector<broker::TopicInfo>& topics) {
-  mirror::Omissions found;
+absl::StatusOr<StoredScope> MirrorAccess::ReadScope() {
+  CAIRN_ASSIGN_OR_RETURN(const client::Mirrors here, client::ListMirrors(target_->impl()));
+  CAIRN_ASSIGN_OR_RETURN(const auto topics, context_.target.ListTopics());
+  // A source that offers only the Kafka protocol is not asked in every round.
+  if (!source_mirrors_ || (!source_error_.ok() && std::ranges::any_of(topics, IsAdopted))) {
+    absl::StatusOr<client::Mirrors> read;
+    CAIRN_RETURN_IF_ERROR(context_.Retry([&] {
+      read = source_.ReadMirrors();
+      return source_.cluster_id().empty() ? read.status() : absl::OkStatus();
+    }));
+    source_error_ =
+        mirror::About("cannot read the scope that the source has stored", read.status());
+    source_mirrors_ = read.value_or(client::Mirrors());
+    source_mirrors_->cluster_id = source_.cluster_id();
+  }
+  std::set<std::string> writable;
+  for (const broker::TopicInfo& topic : topics) {
+    if (!topic.settings.mirror.is_read_only()) writable.insert(topic.name);
+  }
+  StoredScope stored = FindStoredScope(here, writable, *source_mirrors_, selection_);
+  stored.is_reversed = stored.is_reversed || std::ranges::any_of(topics, [&](const auto& topic) {
+                         return IsAdopted(topic) && selection_.Matches(topic.name);
+                       });
+  return stored;
+}
+
+absl::StatusOr<AccessFindings> MirrorAccess::Compare(const std::vector<broker::TopicInfo>& topics) {
   const auto is_read_only = [](const auto& topic) { return topic.settings.mirror.is_read_only(); };
+  if (std::ranges::none_of(topics, is_read_only)) return AccessFindings();
+  CAIRN_ASSIGN_OR_RETURN(const StoredScope stored, ReadScope());
+  AccessFindings found;
   // Only a selection of all topics matches the empty name.
-  if (!selection_.Matches("") || std::ranges::none_of(topics, is_read_only)) return found;
-  CAIRN_ASSIGN_OR_RETURN(StateReading source, source_.Read(MirroredSections()));
-  // The caller has logged in, if only with the password in a node's file.
-  if (source.state.users) source.state.users->erase(target_->impl().options().user);
-  DropEmptySections(source.state);
-  CAIRN_ASSIGN_OR_RETURN(const StateReading here,
-                         ReadCairnState(target_, {SectionsOf(source.state)}));
-  for (const auto& line : source.warnings)
-    found.warnings.push_back("the check of the source " + line);
-  for (const auto& line : here.warnings)
-    found.warnings.push_back("the check of this cluster " + line);
-  state::Plan plan = MakePlan(here.state, source.state, {});
-  for (const std::string& user : std::exchange(plan.missing_users, {})) {
-    found.missing.push_back("user " + user + ": is missing here");
+  if (stored.scope ? stored.scope->access : selection_.Matches("")) {
+    CAIRN_ASSIGN_OR_RETURN(StateReading source, source_.Read(MirroredSections()));
+    // The caller has logged in, if only with the password in a node's file.
+    const std::string& caller = target_->impl().options().user;
+    if (source.state.users) source.state.users->erase(caller);
+    if (!stored.scope && !stored.is_reversed) DropEmptySections(source.state);
+    CAIRN_ASSIGN_OR_RETURN(StateReading here, ReadCairnState(target_, {SectionsOf(source.state)}));
+    if (here.state.users) here.state.users->erase(caller);
+    found = CompareAccess(source, here, stored);
+    // A team verifies its own topics without permissions on the cluster.
+    found.fails_verification = found.is_unverified && selection_.Matches("");
   }
-  for (std::string& line : OmissionsOf(plan)) found.warnings.push_back(std::move(line));
-  for (const state::Change& change : plan.changes) {
-    if (IsMissingAccess(change, here.state)) {
-      found.missing.push_back(change.subject + ": is missing here");
-    } else {
-      found.warnings.push_back(base::StrCat(
-          change.subject, " differs from the source: ", base::JoinItems(change.details, ", ")));
-    }
-  }
+  if (!stored.scope && !source_error_.ok()) found.unchecked.emplace_back(source_error_.message());
   ShortenAccessLines(found.warnings);
-  if (found.missing.empty()) return found;
-  CAIRN_ASSIGN_OR_RETURN(const bool has_all, HasAllTopics(topics));
-  found.warnings.push_back(
-      base::StrCat("this cluster lacks ", found.missing.size(),
-                   " of the source's users, ACLs and quotas; see `cairn mirror run --access`"));
-  if (!has_all) found.missing.clear();
-  ShortenAccessLines(found.missing);
+  if (!stored.scope && !found.differences.empty()) {
+    CAIRN_ASSIGN_OR_RETURN(const bool has_all, HasAllTopics(topics));
+    found.warnings.push_back(
+        base::StrCat("this cluster lacks ", found.differences.size(),
+                     " of the source's users, ACLs and quotas; see `cairn mirror run --access`"));
+    if (!has_all) found.differences.clear();
+  }
+  ShortenAccessLines(found.differences);
   return found;
 }
 
@@ -123,15 +191,66 @@ absl::Status MirrorAccess::CheckIsStandby() const {
   return absl::OkStatus();
 }
 
+absl::StatusOr<std::optional<client::MirrorScope>> MirrorAccess::ScopeToCopy() {
+  CAIRN_ASSIGN_OR_RETURN(const StoredScope stored, ReadScope());
+  if (!stored.scope && stored.is_reversed && !source_error_.ok())
+    notes_.Once(base::StrCat("warning: ", source_error_.message()));
+  if (!stored.has_access()) return stored.scope;
+  if (!stored.active_topic.empty()) {
+    notes_.Once(base::StrCat("warning: access rules are not copied, because ", stored.active_topic,
+                             " is writable here"));
+    return std::nullopt;
+  }
+  notes_.Once("the stored scope of this mirror is " + ScopeText(*stored.scope));
+  return stored.scope;
+}
+
+absl::Status MirrorAccess::StoreScope(const client::MirrorScope& scope, bool replaces) {
+  if (source_.cluster_id().empty()) CAIRN_RETURN_IF_ERROR(ReadScope().status());
+  CAIRN_ASSIGN_OR_RETURN(const client::Mirrors here, client::ListMirrors(target_->impl()));
+  for (const auto& [name, mirror] : here.topics) {
+    if (mirror.promoted || mirror.source_cluster_id != source_.cluster_id() ||
+        !selection_.Matches(name))
+      continue;
+    if (mirror.scope && (!replaces || mirror.scope == scope)) continue;
+    if (context_.stop().is_set()) return absl::CancelledError("interrupted");
+    CAIRN_RETURN_IF_ERROR(client::SetMirrorScope(target_->impl(), name, scope));
+  }
+  has_stored_ = true;
+  return absl::OkStatus();
+}
+
 absl::Status MirrorAccess::Copy(const AccessCopy& options) {
+  std::optional<client::MirrorScope> scope = options.scope;
+  if (!scope) {
+    CAIRN_ASSIGN_OR_RETURN(scope, ScopeToCopy());
+  }
+  if (!scope) return absl::OkStatus();
+  absl::Status result = scope->access ? CopyRules(*scope, options.dry_run) : absl::OkStatus();
+  // A scope that cannot be copied would fail every later command.
+  if (options.dry_run || absl::IsUnimplemented(result) || absl::IsPermissionDenied(result) ||
+      mirror::IsStopped(result))
+    return result;
+  // Later rounds only add new topics, so that two processes with different flags do not alternate.
+  const absl::Status stored = StoreScope(*scope, options.scope && !has_stored_);
+  if (absl::IsUnimplemented(stored) || absl::IsFailedPrecondition(stored) ||
+      absl::IsPermissionDenied(stored)) {
+    notes_.Once(base::StrCat("warning: the scope is not stored, so repeat ", ScopeText(*scope),
+                             " with every `cairn mirror run`: ", stored.message()));
+  } else {
+    result.Update(mirror::About("cannot store the scope", stored));
+  }
+  return result;
+}
+
+absl::Status MirrorAccess::CopyRules(const client::MirrorScope& scope, bool dry_run) {
   StateRequest request = MirroredSections();
   CAIRN_ASSIGN_OR_RETURN(StateReading source, source_.Read(request));
   CAIRN_ASSIGN_OR_RETURN(StateReading here, ReadCairnState(target_, request));
   const std::string& caller = target_->impl().options().user;
   CAIRN_RETURN_IF_ERROR(mirror::About("access rules are not copied", CheckIsStandby()));
   // The source audits each export of verifiers.
-  request.with_verifiers =
-      options.with_verifiers && NeedsVerifiers(source.state, here.state, caller);
+  request.with_verifiers = scope.with_verifiers && NeedsVerifiers(source.state, here.state, caller);
   if (request.with_verifiers) {
     CAIRN_ASSIGN_OR_RETURN(source, source_.Read(request));
   }
@@ -145,18 +264,18 @@ absl::Status MirrorAccess::Copy(const AccessCopy& options) {
                                                  " denies reading some access rules")));
     }
   }
-  const bool deletes = options.deletes && source.warnings.empty();
-  if (deletes != options.deletes) {
+  const bool deletes = scope.deletes && source.warnings.empty();
+  if (deletes != scope.deletes) {
     notes_.Once("warning: no access rules are deleted, because some of the source's are left out");
   }
   const state::Plan plan = MakePlan(here.state, source.state, {.deletes = deletes});
   for (const std::string& line : OmissionsOf(plan)) notes_.Once("warning: " + line);
   const std::vector<absl::Status> results =
-      options.dry_run ? std::vector<absl::Status>(plan.changes.size()) : ApplyPlan(target_, plan);
+      dry_run ? std::vector<absl::Status>(plan.changes.size()) : ApplyPlan(target_, plan);
   for (size_t i = 0; i < results.size(); ++i) {
     result.Update(mirror::About(plan.changes[i].subject, results[i]));
     if (!results[i].ok()) continue;
-    notes_.Always((options.dry_run ? "would apply " : "applied ") + Describe(plan.changes[i]));
+    notes_.Always((dry_run ? "would apply " : "applied ") + Describe(plan.changes[i]));
   }
   return result;
 }

@@ -5,9 +5,12 @@
 #pragma once
 
 #include <memory>
+#include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "apps/mirror/stored_scope.h"
 #include "apps/state/source_state.h"
 #include "mirror/notes.h"
 #include "mirror/omissions.h"
@@ -15,9 +18,19 @@
 namespace cairn::apps {
 
 struct AccessCopy {
-  bool with_verifiers = false;
-  bool deletes = false;
+  std::optional<client::MirrorScope> scope =
+      {};  // as the flags say; otherwise the stored one applies
   bool dry_run = false;
+};
+
+struct AccessFindings {
+  std::vector<std::string> differences;
+  std::vector<std::string> warnings;
+  std::vector<std::string> unchecked;
+  bool is_unverified = false;       // something within the stored scope is unchecked
+  bool fails_verification = false;  // even without differences
+  // A promotion could undo a revocation.
+  bool blocks_promotion = false;
 };
 
 class MirrorAccess {
@@ -30,17 +43,25 @@ class MirrorAccess {
         target_(std::move(target)),
         selection_(std::move(selection)) {}
 
-  // What the destination lacks. Finds nothing for named topics, or if all of `topics` are promoted.
-  // It is only a warning if the mirror has just some topics of the source.
-  absl::StatusOr<mirror::Omissions> Compare(const std::vector<broker::TopicInfo>& topics);
+  absl::StatusOr<StoredScope> ReadScope();
 
-  // Logs each change. Errors: also MIRROR_STOPPED, without any change, once a selected topic is
-  // promoted; and after the other changes if a cluster denies access to users, ACLs or quotas.
+  // Finds nothing if all of `topics` are promoted. Within a stored scope, it compares in both
+  // directions. Without one, it finds what the destination lacks: nothing for named topics, and
+  // only a warning if the mirror has just some topics of the source.
+  absl::StatusOr<AccessFindings> Compare(const std::vector<broker::TopicInfo>& topics);
+
+  // Stores the scope, copies what it covers, and logs each change. Errors: also MIRROR_STOPPED,
+  // without any change, once a selected topic is promoted; and after the other changes if a cluster
+  // denies access to users, ACLs or quotas.
   absl::Status Copy(const AccessCopy& options);
   // Copies at an interval until the context stops, and logs errors.
   void Follow(const AccessCopy& options);
 
  private:
+  // The stored scope, if it may be applied now.
+  absl::StatusOr<std::optional<client::MirrorScope>> ScopeToCopy();
+  absl::Status StoreScope(const client::MirrorScope& scope, bool replaces);
+  absl::Status CopyRules(const client::MirrorScope& scope, bool dry_run);
   absl::StatusOr<bool> HasAllTopics(const std::vector<broker::TopicInfo>& topics) const;
   // OK, or why the source that has just answered must not change the destination.
   absl::Status CheckIsStandby() const;
@@ -50,6 +71,9 @@ class MirrorAccess {
   const std::shared_ptr<Client> target_;  // shared with the command
   const mirror::TopicSelection selection_;
   mirror::Notes notes_{context_};
+  std::optional<client::Mirrors> source_mirrors_;
+  absl::Status source_error_;  // why source_mirrors_ has no topics
+  bool has_stored_ = false;
 };
 
 }  // namespace cairn::apps

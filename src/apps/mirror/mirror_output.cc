@@ -154,7 +154,10 @@ void PrintVerification(const mirror::Verification& verification, OutputFormat fo
   }
   if (format == OutputFormat::kJson) {
     std::cout << base::DumpJson(MirrorJson{{"partitions", std::move(partitions)},
-                                           {"differences", verification.differences}})
+                                           {"differences", verification.differences},
+                                           {"complete", verification.unchecked.empty()},
+                                           {"unchecked", verification.unchecked},
+                                           {"warnings", verification.warnings}})
               << '\n';
     return;
   }
@@ -163,7 +166,10 @@ void PrintVerification(const mirror::Verification& verification, OutputFormat fo
   }
   std::cout << Counted(records, "equal record") << " in "
             << Counted(verification.partitions.size(), "partition") << ", "
-            << Counted(verification.differences.size(), "difference") << '\n';
+            << Counted(verification.differences.size(), "difference");
+  if (!verification.unchecked.empty())
+    std::cout << "; INCOMPLETE: " << Counted(verification.unchecked.size(), "check") << " not made";
+  std::cout << '\n';
 }
 
 void PrintPromoted(const std::vector<broker::TopicInfo>& topics, OutputFormat format) {

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "apps/profiles.h"
 #include "base/items.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -69,6 +70,9 @@ void AddSourceFlags(CLI::App& command, SourceFlags& flags) {
     }
     return command.add_option("--" + name, value, help)->envname(variable)->type_name(type);
   };
+  add("from-profile", flags.profile, "NAME",
+      "Take the source's address, TLS files and login from this profile, instead of the other "
+      "--from flags");
   add("from", flags.address, "HOST:PORT",
       "Bootstrap address of the source cluster, or a comma-separated list. Required for `run` "
       "and for a login; otherwise it defaults to the mirror topics' source");
@@ -87,8 +91,7 @@ void AddSourceFlags(CLI::App& command, SourceFlags& flags) {
   user->needs(password);
   add("from-mechanism", flags.mechanism, "NAME",
       "SASL mechanism for that user: SCRAM-SHA-512 (the default), SCRAM-SHA-256 or PLAIN")
-      ->check(CLI::IsMember({"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}))
-      ->needs(user);
+      ->check(CLI::IsMember({"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}));
   CLI::Option* const token =
       add("from-token-file", flags.token_file, "FILE",
           "Log in to the source with OAUTHBEARER and the token in this file, which is read for "
@@ -100,9 +103,39 @@ void AddSourceFlags(CLI::App& command, SourceFlags& flags) {
       ->excludes(token);
 }
 
+absl::StatusOr<SourceFlags> WithProfile(const SourceFlags& flags) {
+  if (flags.profile.empty()) return flags;
+  if (!flags.address.empty() || flags.tls_files != security::TlsFiles() || flags.has_secret()) {
+    return absl::InvalidArgumentError(
+        "--from-profile cannot be combined with another address, TLS file or login for the source; "
+        "check the --from flags and the CAIRN_MIRROR_FROM variables");
+  }
+  CAIRN_ASSIGN_OR_RETURN(const Profiles profiles, Profiles::Load());
+  CAIRN_ASSIGN_OR_RETURN(Profiles::Profile profile, profiles.Find(flags.profile));
+  if (profile.contains("user") && !profile.contains("password-file")) {
+    return absl::InvalidArgumentError(
+        base::StrCat("the profile ", flags.profile, " has a user, but no --password-file"));
+  }
+  return SourceFlags{.profile = flags.profile,
+                     .address = profile["addr"],
+                     .tls = flags.tls,
+                     .tls_files = {.certificate = profile["tls-cert-file"],
+                                   .key = profile["tls-key-file"],
+                                   .authorities = profile["tls-ca-file"],
+                                   .revocations = {}},
+                     .mechanism = flags.mechanism,
+                     .user = profile["user"],
+                     .password_file = profile["password-file"],
+                     .token_file = profile["token-file"],
+                     .token_command = profile["token-command"]};
+}
+
 absl::StatusOr<mirror::SourceAccess> AccessOf(const SourceFlags& flags, int64_t timeout_ms,
                                               const mirror::StopSignal& stop) {
-  if (flags.address.empty()) return absl::InvalidArgumentError("--from is required");
+  if (flags.address.empty())
+    return absl::InvalidArgumentError("--from is required, or --from-profile");
+  if (!flags.mechanism.empty() && flags.user.empty())
+    return absl::InvalidArgumentError("--from-mechanism requires --from-user");
   mirror::SourceAccess access{.clock = env::SystemClock(),
                               .random = env::SystemRandom(),
                               .stop = stop,

@@ -13,6 +13,7 @@
 namespace cairn::apps {
 
 struct SourceFlags {
+  std::string profile;
   std::string address;
   bool tls = false;
   security::TlsFiles tls_files;
@@ -21,9 +22,15 @@ struct SourceFlags {
   std::string password_file;
   std::string token_file;
   std::string token_command;
+
+  bool has_secret() const { return !user.empty() || !token_file.empty() || !token_command.empty(); }
 };
 
 void AddSourceFlags(CLI::App& command, SourceFlags& flags);
+
+// Fills in the flags that --from-profile stands for. Errors: INVALID_ARGUMENT if one of them is
+// set, because the credentials of one cluster must not reach another; those of Profiles.
+absl::StatusOr<SourceFlags> WithProfile(const SourceFlags& flags);
 
 // Reads the files once, to report their errors early. `stop` outlives the result. Errors:
 // INVALID_ARGUMENT for flags that do not fit together; those of reading the files.

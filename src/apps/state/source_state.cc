@@ -28,14 +28,26 @@ absl::StatusOr<StateReading> SourceState::Read(const StateRequest& request) {
   }
 }
 
-absl::StatusOr<StateReading> SourceState::ReadOnce(const StateRequest& request) {
+absl::StatusOr<bool> SourceState::IsCairn() {
   const kafka::MetadataRequest no_topics{.topics = std::vector<kafka::MetadataRequest::Topic>(),
                                          .auto_create = false};
   CAIRN_ASSIGN_OR_RETURN(const auto reply, kafka_.CallAny<kafka::MetadataResponse>(no_topics));
   cluster_id_ = reply.body.cluster_id.value_or("");
-  absl::Status grpc;
   // Apache Kafka's cluster ids are base64, so its brokers never get a gRPC request.
-  if (base::Uuid::Parse(cluster_id_).ok()) {
+  return base::Uuid::Parse(cluster_id_).ok();
+}
+
+absl::StatusOr<client::Mirrors> SourceState::ReadMirrors() {
+  CAIRN_ASSIGN_OR_RETURN(const bool is_cairn, IsCairn());
+  if (!is_cairn) return client::Mirrors();
+  CAIRN_ASSIGN_OR_RETURN(const auto connection, ConnectByGrpc());
+  return client::ListMirrors(connection->impl());
+}
+
+absl::StatusOr<StateReading> SourceState::ReadOnce(const StateRequest& request) {
+  CAIRN_ASSIGN_OR_RETURN(const bool is_cairn, IsCairn());
+  absl::Status grpc;
+  if (is_cairn) {
     const auto client = ConnectByGrpc();
     if (client.ok()) return ReadCairnState(*client, request);
     grpc = client.status();

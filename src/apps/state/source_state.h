@@ -11,6 +11,7 @@
 #include "apps/mirror/source_flags.h"
 #include "apps/state/state_reading.h"
 #include "cairn/client.h"
+#include "client/mirror_calls.h"
 #include "mirror/source/kafka_client.h"
 
 namespace cairn::apps {
@@ -24,10 +25,13 @@ class SourceState {
   // Retries until the timeout. Errors: as ReadCairnState and ReadKafkaState; UNIMPLEMENTED if the
   // source cannot reveal requested verifiers.
   absl::StatusOr<StateReading> Read(const StateRequest& request);
-  // Of the cluster that answered the last Read.
+  // The source's own mirror topics; none for Apache Kafka. One attempt.
+  absl::StatusOr<client::Mirrors> ReadMirrors();
+  // Of the cluster that answered last.
   const std::string& cluster_id() const { return cluster_id_; }
 
  private:
+  absl::StatusOr<bool> IsCairn();
   absl::StatusOr<StateReading> ReadOnce(const StateRequest& request);
   absl::StatusOr<std::shared_ptr<Client>> ConnectByGrpc() const;
 

@@ -85,9 +85,14 @@ absl::StatusOr<std::string_view> KafkaConnection::Exchange(
 
 absl::Status KafkaConnection::Open(const std::string& address) {
   CAIRN_RETURN_IF_ERROR(stream_.Connect(address));
-  CAIRN_ASSIGN_OR_RETURN(const auto reply,
-                         Call<kafka::ApiVersionsResponse>(kafka::ApiVersionsRequest()));
-  for (const auto& api : reply.body.apis) versions_[api.key] = {api.min, api.max};
+  const auto reply = Call<kafka::ApiVersionsResponse>(kafka::ApiVersionsRequest());
+  if (absl::IsUnavailable(reply.status()) && !access_.tls) {
+    return absl::UnavailableError(
+        base::StrCat(reply.status().message(),
+                     "; if it requires TLS, use --from-profile or --from-tls-ca-file"));
+  }
+  CAIRN_RETURN_IF_ERROR(reply.status());
+  for (const auto& api : reply->body.apis) versions_[api.key] = {api.min, api.max};
   return access_.mechanism.empty() ? absl::OkStatus() : LogIn();
 }
 

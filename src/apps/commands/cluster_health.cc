@@ -1,0 +1,128 @@
+// cairn cluster health: a verdict for scripts.
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <iostream>
+#include <memory>
+#include <nlohmann/json.hpp>
+
+#include "absl/time/clock.h"
+#include "apps/commands/cluster_setup.h"
+#include "apps/interactive.h"
+#include "apps/number_flag.h"
+#include "apps/report.h"
+#include "base/json.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "cairn/admin.h"
+#include "cluster/plan/clock_judgement.h"
+
+namespace cairn::apps {
+namespace {
+
+constexpr absl::Duration kHealthPoll = absl::Milliseconds(500);
+
+struct HealthFlags {
+  ClientFlags client;
+  int32_t nodes = 0;
+  bool wait = false;
+};
+
+struct HealthVerdict {
+  int32_t nodes = 0;  // active and reachable
+  std::vector<std::string> problems = {};
+  std::vector<std::string> warnings = {};
+};
+
+absl::StatusOr<HealthVerdict> ReadHealth(Admin& admin, int32_t wanted_nodes) {
+  // In this order, the pending work includes that for the last node that was counted.
+  CAIRN_ASSIGN_OR_RETURN(const ClusterInfo cluster, admin.DescribeCluster());
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<WaitInfo> waits, admin.ExplainCluster());
+  HealthVerdict health;
+  for (const WaitInfo& wait : waits) {
+    // Waiting does not set a clock, and the node serves meanwhile.
+    (wait.why.starts_with(cluster::kClockTrouble) ? health.warnings : health.problems)
+        .push_back(base::StrCat(wait.about, ": ", wait.why));
+  }
+  const bool is_explained = !health.problems.empty();
+  for (const NodeInfo& node : cluster.nodes) {
+    if (node.state != NodeState::kActive) continue;
+    if (node.reachable) {
+      ++health.nodes;
+    } else if (!is_explained) {
+      health.problems.push_back(
+          base::StrCat("node ", node.id, " (", node.name, "): does not answer"));
+    }
+  }
+  const auto unwell = std::ranges::count_if(cluster.partitions, [](const auto& partition) {
+    return partition.leader == 0 || partition.under_replicated;
+  });
+  if (unwell > 0)
+    health.problems.push_back(
+        base::StrCat("partitions: ", unwell, " leaderless or under-replicated"));
+  if (health.nodes < wanted_nodes)
+    health.problems.push_back(
+        base::StrCat("nodes: ", health.nodes, " of ", wanted_nodes, " active"));
+  return health;
+}
+
+absl::StatusOr<HealthVerdict> AwaitHealth(const HealthFlags& flags, absl::Time deadline) {
+  CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
+  Admin admin(std::move(client));
+  constexpr absl::Duration kNoteInterval = absl::Seconds(10);
+  absl::Time noted = absl::Now();
+  while (true) {
+    auto health = ReadHealth(admin, flags.nodes);
+    if (absl::IsUnavailable(health.status()) || absl::IsDeadlineExceeded(health.status()))
+      health = HealthVerdict{.problems = {base::StrCat("cluster: ", health.status().message())}};
+    if (!health.ok() || health->problems.empty() || absl::Now() >= deadline) return health;
+    if (flags.client.output == OutputFormat::kText && absl::Now() - noted >= kNoteInterval) {
+      noted = absl::Now();
+      std::cerr << "waiting: " << OneLine(health->problems.front()) << '\n';
+    }
+    absl::SleepFor(kHealthPoll);
+  }
+}
+
+void PrintHealth(const HealthVerdict& health, OutputFormat output) {
+  if (output == OutputFormat::kJson) {
+    std::cout << base::DumpJson(nlohmann::ordered_json{{"healthy", health.problems.empty()},
+                                                       {"nodes", health.nodes},
+                                                       {"problems", health.problems},
+                                                       {"warnings", health.warnings}})
+              << '\n';
+    return;
+  }
+  for (const std::string& line : health.warnings) std::cerr << "warning: " << OneLine(line) << '\n';
+  for (const std::string& line : health.problems) std::cout << OneLine(line) << '\n';
+  std::cout << (health.problems.empty() ? base::StrCat("healthy, ", health.nodes,
+                                                       health.nodes == 1 ? " node\n" : " nodes\n")
+                                        : "NOT HEALTHY\n");
+}
+
+}  // namespace
+
+void AddClusterHealthCommand(CLI::App& cluster, Chosen& chosen) {
+  const auto flags = std::make_shared<HealthFlags>();
+  CLI::App* const command =
+      cluster.add_subcommand("health",
+                             "Check that all nodes respond, all partitions have a leader and their "
+                             "replicas, and nothing is pending. Exits with status 1 otherwise");
+  command->add_flag(
+      "--wait", flags->wait,
+      "Wait until the cluster is healthy; without a limit, unless --timeout is given");
+  AddNumber(*command, "--nodes", flags->nodes, "Also require at least this many active nodes")
+      ->type_name("N")
+      ->check(CLI::NonNegativeNumber);
+  AddClientFlags(*command, flags->client);
+  OnChosen(*command, chosen, flags->client.output, [&chosen, command, flags] {
+    const absl::Time deadline = command->count("--timeout") > 0
+                                    ? absl::Now() + absl::Seconds(flags->client.timeout_s)
+                                    : absl::InfiniteFuture();
+    const auto health = AwaitHealth(*flags, flags->wait ? deadline : absl::InfinitePast());
+    if (!health.ok()) return Fail(chosen, health.status());
+    PrintHealth(*health, flags->client.output);
+    return health->problems.empty() ? kDone : kFailed;
+  });
+}
+
+}  // namespace cairn::apps
