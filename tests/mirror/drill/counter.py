@@ -1,23 +1,26 @@
-"""counter.py ADDRESS — the drill's exactly-once application on librdkafka, like Counter.java.
+"""counter.py ADDRESS [CA_FILE] — the drill's exactly-once application on librdkafka, like Counter.java.
 
 For each record of `in`, it writes the record's id and its key's count to `out`. It aborts some transactions, and ends at SIGTERM.
 """
 import signal
 import sys
 import threading
+from pathlib import Path
 
-from clients import CHANGELOG, GROUP, INPUT, OUTPUT, QUICK, TIMEOUT_S, read_all
+from access import AUTHORITIES
+from clients import CHANGELOG, GROUP, INPUT, OUTPUT, TIMEOUT_S, read_all, settings_for
 from confluent_kafka import Consumer, Producer
 
 address = sys.argv[1]
+AUTHORITIES.update({int(address.rpartition(":")[2]): Path(name) for name in sys.argv[2:]})
 stopping = threading.Event()
 signal.signal(signal.SIGTERM, lambda *_: stopping.set())
-producer = Producer(QUICK | {"bootstrap.servers": address, "transactional.id": GROUP, "transaction.timeout.ms": 8000})
+producer = Producer(settings_for(address) | {"transactional.id": GROUP, "transaction.timeout.ms": 8000})
 producer.init_transactions(TIMEOUT_S)
 for topic in (OUTPUT, CHANGELOG):
     producer.list_topics(topic, TIMEOUT_S)
 counts = {record.key(): int(record.value()) for record in read_all(address, CHANGELOG)}
-consumer = Consumer(QUICK | {"bootstrap.servers": address, "group.id": GROUP, "enable.auto.commit": False, "auto.offset.reset": "earliest",
+consumer = Consumer(settings_for(address) | {"group.id": GROUP, "enable.auto.commit": False, "auto.offset.reset": "earliest",
                              "session.timeout.ms": 6000, "heartbeat.interval.ms": 500, "fetch.wait.max.ms": 50})
 consumer.subscribe([INPUT])
 transactions = 0

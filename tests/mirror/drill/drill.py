@@ -7,6 +7,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+from access_ledger import Visitors
 from harness import LIMIT_S, Cairn, Kafka, Lab
 from mailers import Mailers
 from schema_ledger import Schemas
@@ -30,6 +31,8 @@ class Drill:
         self.other = None
         self.team = Team(lab, self.chance, command, self.active.address)
         self.schemas = Schemas(self.active)
+        self.visitors = Visitors(self.active)
+        self.has_scope = False  # the two sites have stored it
         self.team.check()
         self.mailers = Mailers(self.active.address)
 
@@ -55,6 +58,7 @@ class Drill:
 
     def start_standby(self):
         """Makes the other site a mirror of the active one, and returns the running mirror."""
+        self.visitors.replace(self.active)
         if not isinstance(self.other, Cairn):
             self.other = self.new_site()
         if not self.other.nodes[0].is_running():
@@ -66,7 +70,9 @@ class Drill:
             if topic == "_schemas":
                 self.other.run("topic", "alter", topic, "--config", "cairn.schema.registry=false")
             self.other.run("topic", "delete", topic, "--yes")
-        self.other.run("mirror", "run", "--once", "--from", self.active.address, *PATIENT)
+        scope = ("--access", "--delete-access") if self.visitors.used and not self.has_scope else ()
+        self.other.run("mirror", "run", "--once", "--from", self.active.address, *scope, *PATIENT)
+        self.has_scope = True
         for topic in set(re.findall(r"(\S+)/\d+: the mirror has deleted", self.other.attempt("mirror", "verify").stdout)):
             self.other.run("topic", "delete", topic, "--yes")
             self.other.run("mirror", "run", "--once", "--from", self.active.address, *PATIENT)
@@ -121,6 +127,7 @@ class Drill:
         self.live(mirror)
         self.stop_as_planned(self.copy_once)
         self.other.run("mirror", "promote", "*", "--quiet-ms", "300", *PATIENT)
+        self.visitors.check(self.other)
         self.switch()
         mirror.stop()
 
@@ -169,7 +176,7 @@ class Drill:
         self.outrun_the_results()
         self.active.run("backup", backup)
         self.lose_the_active_site()
-        self.active = self.new_site()
+        self.active, self.has_scope = self.new_site(), False
         self.active.run("restore", "--from", backup, "--copy")
         self.team.move(self.active.address, after_disaster=True)
         self.mailers.work(self.active.address, after_disaster=True)

@@ -1,7 +1,7 @@
 """The team's queue. Its group starts at `latest`, so a site without its start offset would skip the waiting jobs."""
 import itertools
 
-from clients import QUICK, TIMEOUT_S, administer, read_all
+from clients import TIMEOUT_S, administer, read_all, settings_for
 from confluent_kafka import Producer, ShareConsumer
 from confluent_kafka.admin import (
     AlterConfigOpType,
@@ -31,7 +31,7 @@ class Mailers:
         configure(address, RESET, "latest")
 
     def send(self, address):
-        producer, errors = Producer(QUICK | {"bootstrap.servers": address, "enable.idempotence": True}), []
+        producer, errors = Producer(settings_for(address) | {"enable.idempotence": True}), []
         producer.list_topics(JOBS, TIMEOUT_S)
         for job in itertools.islice(self.ids, 3):
             producer.produce(JOBS, job, on_delivery=lambda error, _: errors.append(error))
@@ -43,7 +43,7 @@ class Mailers:
         if after_disaster:
             self.due &= {record.value().decode() for record in read_all(address, JOBS)}
         self.send(address)
-        consumer, received = ShareConsumer(QUICK | {"bootstrap.servers": address, "group.id": QUEUE}), set()
+        consumer, received = ShareConsumer(settings_for(address) | {"group.id": QUEUE}), set()
         consumer.subscribe([JOBS])
         wait_until(lambda: received.update(one.value().decode() for one in consumer.poll(0.2)) or self.due <= received, "all jobs are delivered")
         assert all(error is None for error in consumer.commit_sync(TIMEOUT_S).values())

@@ -3,15 +3,16 @@ import itertools
 import signal
 from collections import Counter
 
+from access import authority_of
 from clients import (
     CHANGELOG,
     GROUP,
     INPUT,
     OUTPUT,
-    QUICK,
     TIMEOUT_S,
     administer,
     read_all,
+    settings_for,
 )
 from confluent_kafka import (
     ConsumerGroupTopicPartitions,
@@ -39,7 +40,7 @@ def limit_at(address):
 
 
 def partitions_at(address):
-    admin = AdminClient(QUICK | {"bootstrap.servers": address})
+    admin = AdminClient(settings_for(address))
     return len(admin.list_topics(INPUT, TIMEOUT_S).topics[INPUT].partitions)
 
 
@@ -67,7 +68,8 @@ class Team:
             self.crashes += 1
             assert self.crashes < MAX_CRASHES, f"the application fails:\n{self.application.output()[-3000:]}"
             self.application = None
-        self.application = self.application or self.lab.start("application", [*self.command, self.address])
+        authority = authority_of(self.address)
+        self.application = self.application or self.lab.start("application", [*self.command, self.address, *([str(authority)] if authority else [])])
 
     def stop(self, how=signal.SIGTERM):
         if self.application:
@@ -76,7 +78,7 @@ class Team:
 
     def send(self, places, padding=0):
         """Writes an input for each partition and key, and returns their ids."""
-        producer = Producer(QUICK | {"bootstrap.servers": self.address, "enable.idempotence": True})
+        producer = Producer(settings_for(self.address) | {"enable.idempotence": True})
         producer.list_topics(INPUT, TIMEOUT_S)
         errors, ids = [], []
         for partition, key in places:
@@ -133,7 +135,7 @@ class Team:
 
     def open_transaction(self, seconds):
         """Another writer leaves a transaction open among the results."""
-        self.other_writer = Producer(QUICK | {"bootstrap.servers": self.address, "transactional.id": "other", "transaction.timeout.ms": seconds * 1000})
+        self.other_writer = Producer(settings_for(self.address) | {"transactional.id": "other", "transaction.timeout.ms": seconds * 1000})
         self.other_writer.init_transactions(TIMEOUT_S)
         self.other_writer.list_topics(OUTPUT, TIMEOUT_S)
         self.other_writer.begin_transaction()
