@@ -41,6 +41,7 @@ class ScopeTest(SitesTest):
         self.west.nodes[0].stop()
         self.west.nodes[0].start_listening()
         self.west.run("cluster", "health", "--wait")
+        self.assertIn("would apply: --access", self.east.attempt(*ONCE, "--adopt", "--dry-run", *self.from_west).stderr)
         self.east.run(*ONCE, "--adopt", *self.from_west)
         self.assertTrue(self.east.json("mirror", "verify", "*", *self.from_west)["complete"])
         self.east.run(*PROMOTE, *self.from_west)

@@ -174,7 +174,7 @@ absl::Status RunMirror(const MirrorJob& job) {
   const absl::Cleanup stop = [&job] { job.stop.Set(); };
   CAIRN_RETURN_IF_ERROR(mirror.Start());
   if (mirror.Stats().topics.empty()) job.log.Line("no topic to mirror matches at present");
-  AccessCopy access{.dry_run = flags.dry_run};
+  AccessCopy access{.dry_run = flags.dry_run, .adopts = flags.adopt};
   if (flags.scope.access || flags.no_access) access.scope = flags.scope;
   const auto with_access = [&](absl::Status status) {
     status.Update(job.access.Copy(access));

@@ -123,7 +123,13 @@ absl::StatusOr<bool> MirrorAccess::HasAllTopics(
 }
 
 absl::StatusOr<StoredScope> MirrorAccess::ReadScope() {
-  CAIRN_ASSIGN_OR_RETURN(const client::Mirrors here, client::ListMirrors(target_->impl()));
+  CAIRN_ASSIGN_OR_RETURN(client::Mirrors here, client::ListMirrors(target_->impl()));
+  // A site that was down may have missed the upgrade to 0.6.
+  if (here.cluster_id.empty() && !here.topics.empty()) {
+    CAIRN_ASSIGN_OR_RETURN(const ClusterInfo cluster,
+                           Admin(target_).DescribeCluster(here.topics.begin()->first));
+    here.cluster_id = cluster.id;
+  }
   CAIRN_ASSIGN_OR_RETURN(const auto topics, context_.target.ListTopics());
   // A source that offers only the Kafka protocol is not asked in every round.
   if (!source_mirrors_ || (!source_error_.ok() && std::ranges::any_of(topics, IsAdopted))) {
@@ -191,11 +197,23 @@ absl::Status MirrorAccess::CheckIsStandby() const {
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::optional<client::MirrorScope>> MirrorAccess::ScopeToCopy() {
+absl::StatusOr<std::optional<client::MirrorScope>> MirrorAccess::ScopeToCopy(
+    const AccessCopy& options) {
+  const bool previews_adoption = options.dry_run && options.adopts;
+  CAIRN_ASSIGN_OR_RETURN(const client::Mirrors here, client::ListMirrors(target_->impl()));
+  const auto is_mirrored = [&](const auto& one) {
+    return !one.second.promoted && selection_.Matches(one.first);
+  };
+  if (!previews_adoption && std::ranges::none_of(here.topics, is_mirrored)) return std::nullopt;
   CAIRN_ASSIGN_OR_RETURN(const StoredScope stored, ReadScope());
   if (!stored.scope && stored.is_reversed && !source_error_.ok())
     notes_.Once(base::StrCat("warning: ", source_error_.message()));
   if (!stored.has_access()) return stored.scope;
+  if (previews_adoption) {
+    notes_.Once("once all topics are adopted, this stored scope would apply: " +
+                ScopeText(*stored.scope));
+    return std::nullopt;
+  }
   if (!stored.active_topic.empty()) {
     notes_.Once(base::StrCat("warning: access rules are not copied, because ", stored.active_topic,
                              " is writable here"));
@@ -223,7 +241,7 @@ absl::Status MirrorAccess::StoreScope(const client::MirrorScope& scope, bool rep
 absl::Status MirrorAccess::Copy(const AccessCopy& options) {
   std::optional<client::MirrorScope> scope = options.scope;
   if (!scope) {
-    CAIRN_ASSIGN_OR_RETURN(scope, ScopeToCopy());
+    CAIRN_ASSIGN_OR_RETURN(scope, ScopeToCopy(options));
   }
   if (!scope) return absl::OkStatus();
   absl::Status result = scope->access ? CopyRules(*scope, options.dry_run) : absl::OkStatus();

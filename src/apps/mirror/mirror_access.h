@@ -21,6 +21,7 @@ struct AccessCopy {
   std::optional<client::MirrorScope> scope =
       {};  // as the flags say; otherwise the stored one applies
   bool dry_run = false;
+  bool adopts = false;
 };
 
 struct AccessFindings {
@@ -59,7 +60,7 @@ class MirrorAccess {
 
  private:
   // The stored scope, if it may be applied now.
-  absl::StatusOr<std::optional<client::MirrorScope>> ScopeToCopy();
+  absl::StatusOr<std::optional<client::MirrorScope>> ScopeToCopy(const AccessCopy& options);
   absl::Status StoreScope(const client::MirrorScope& scope, bool replaces);
   absl::Status CopyRules(const client::MirrorScope& scope, bool dry_run);
   absl::StatusOr<bool> HasAllTopics(const std::vector<broker::TopicInfo>& topics) const;

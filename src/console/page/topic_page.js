@@ -9,7 +9,7 @@ import { produceRecord } from "./produce.js";
 import { browseRecords } from "./records.js";
 import { actionsOn, may } from "./session.js";
 import { actionColumn, makeTable, showTiles, stateCell } from "./tables.js";
-import { figuresOf, isReadOnly, mirrorText, offsetsIn, recordsText, replicaLagOf, stateOf } from "./topics.js";
+import { briefStateOf, figuresOf, isReadOnly, mirrorText, offsetsIn, recordsText, replicaLagOf } from "./topics.js";
 import { goTo, viewArgument } from "./views.js";
 
 /** @type {{name: string, topic?: any, described?: any, actions?: string[], error?: string} | undefined} */
@@ -136,7 +136,7 @@ export function showTopicPage(measured, groups) {
   if (topic === undefined) return;
   reconcile(byId("topic-actions"), buttonsOf(/** @type {Required<typeof loaded>} */ (loaded)), ({ label }) => `${name} ${label}`,
     ({ label, act }) => ({ element: el("button", { type: "button", onclick: act }, label), update: () => {} }));
-  showTiles(byId("topic-facts"), { State: stateOf(topic)[0], ...figuresOf(topic, measured, groups) });
+  showTiles(byId("topic-facts"), { State: briefStateOf(topic)[0], ...figuresOf(topic, measured, groups) });
   const consumers = [...groups].filter(([, { topics }]) => topics.has(name))
     .map(([group, { members, topics }]) => ({ name: group, members, lag: topics.get(name) })).sort((a, b) => a.name.localeCompare(b.name));
   tables.consumers.update(consumers);

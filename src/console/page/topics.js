@@ -101,14 +101,19 @@ function mirrorStateOf({ lag }) {
 /** The sentences that the page of a read-only mirror topic begins with. */
 export function mirrorText({ source_address: source, lag }) {
   return `This is a read-only mirror of ${source}. ${lag === null ? "Its lag is unknown: no mirror process has reported to this node."
-    : `Its lag was ${count(lag.offsets)} offsets (${span(lag.ms / 1000)}), reported ${span(lag.age_ms / 1000)} ago.`}`;
+    : `Its lag was ${count(lag.offsets)} offsets (${span(lag.ms / 1000)}), reported ${span(lag.age_ms / 1000)} ago.${lag.stopped ? " Copying has stopped; see cairn mirror status." : ""}`}`;
 }
 
 export function stateOf(topic) {
+  const state = briefStateOf(topic);
+  return state[1] === "ok" && isReadOnly(topic) ? mirrorStateOf(topic.mirror) : state;
+}
+
+export function briefStateOf(topic) {
   if (topic.leaderless > 0) return [`${count(topic.leaderless)} without leader`, "bad"];
   if (topic.under_replicated === null) return ["unknown", "warn"];
   if (topic.under_replicated > 0) return [`${count(topic.under_replicated)} under-replicated`, "warn"];
-  return isReadOnly(topic) ? mirrorStateOf(topic.mirror) : ["in sync", "ok"];
+  return [isReadOnly(topic) ? "read-only" : "in sync", "ok"];
 }
 
 function makeTopic({ topic: { name, internal }, figures: first }) {
