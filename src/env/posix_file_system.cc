@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "env/file_reaper.h"
 #include "env/file_system.h"
 #include "env/posix.h"
 #include "env/posix_error.h"
@@ -90,7 +91,8 @@ class PosixFileSystem final : public FileSystem {
     return Check(::mkdir(path.c_str(), kDirectoryMode), "create directory", path);
   }
   absl::Status RemoveFile(const std::string& path) override {
-    return Check(::unlink(path.c_str()), "remove", path);
+    const int error = reaper_.Unlink(path);
+    return error == 0 ? absl::OkStatus() : PosixError(error, "remove", path);
   }
   absl::Status RemoveDir(const std::string& path) override {
     return Check(::rmdir(path.c_str()), "remove directory", path);
@@ -135,6 +137,7 @@ class PosixFileSystem final : public FileSystem {
   }
 
   SyncPool pool_;
+  FileReaper reaper_{FileReaper::Options()};
 };
 
 }  // namespace
