@@ -16,7 +16,9 @@ using env::ObjectInfo;
 using env::PutMode;
 using env::PutResult;
 
-constexpr size_t kThreads = 4;
+constexpr size_t kWriteThreads = 4;
+// With blocks of 1 MiB and 30 ms for a request, each downloads 35 MB/s.
+constexpr size_t kReadThreads = 16;
 constexpr size_t kMaxQueued = 10'000;
 constexpr int64_t kFirstPauseMs = 200;
 constexpr int64_t kLongestPauseMs = 60'000;
@@ -76,8 +78,8 @@ HttpStore::HttpStore(const Dependencies& dependencies, Options options,
     : dependencies_(dependencies),
       options_(std::move(options)),
       protocol_(std::move(protocol)),
-      writers_("cairn-s3-write", kThreads, kMaxQueued),
-      readers_("cairn-s3-read", kThreads, kMaxQueued) {}
+      writers_("cairn-s3-write", kWriteThreads, kMaxQueued),
+      readers_("cairn-s3-read", kReadThreads, kMaxQueued) {}
 
 HttpStore::~HttpStore() {
   const base::MutexLock lock(mutex_);
