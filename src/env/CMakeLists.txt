@@ -34,4 +34,5 @@ cairn_test(env
   DEPENDS cairn::env_http cairn::env_testing)
 cairn_benchmark(event_loop_bench event_loop_bench.cc cairn::env)
 cairn_benchmark(sim_file_system_bench sim/sim_file_system_bench.cc cairn::env_sim)
+cairn_benchmark(send_bench send_bench.cc cairn::env_testing)
 cairn_benchmark(sync_bench sync_bench.cc cairn::env_testing)
