@@ -14,7 +14,7 @@
 namespace cairn::env {
 namespace {
 
-constexpr size_t kThreads = 4;
+constexpr size_t kThreads = 16;  // a shared directory may be as slow as a bucket
 constexpr size_t kMaxQueued = 10'000;
 constexpr std::string_view kUploads = ".uploads";
 
