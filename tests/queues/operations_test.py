@@ -10,7 +10,12 @@ from contextlib import closing
 
 from access import kafka_settings, password_of
 from confluent_kafka import AcknowledgeType, KafkaException, ShareConsumer
-from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
+from confluent_kafka.admin import (
+    AdminClient,
+    AlterConfigOpType,
+    ConfigEntry,
+    ConfigResource,
+)
 from harness import LIMIT_S, Cairn, Lab, wait_until
 from queue_client import Queue, value_of
 from teams import Teams
