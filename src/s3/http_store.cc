@@ -141,6 +141,9 @@ void HttpStore::Get(std::string name, ByteRange range, Done<std::string> done) {
         }
         CAIRN_ASSIGN_OR_RETURN(HttpAnswer answer,
                                Ask(request, Named("GET", name), options_.read_patience_ms));
+        // Azurite accepts a range that begins exactly at the end.
+        if (range.first > 0 && answer.body.empty())
+          return absl::OutOfRangeError(Named("GET", name) + ": the range begins after the end");
         return std::move(answer.body);
       },
       std::move(done));

@@ -61,7 +61,7 @@ class CloudTests:
         subprocess.run([CAIRN, "archive", "verify", "--deep", *flags], check=True, stdout=subprocess.DEVNULL)
         new = Cairn(self.lab, "new", 1, flags)
         new.run("restore", "--from", archive, *self.flags)
-        new.run("restore", "--from", backup, "--topic", "t", "--as", "copy", *self.flags)
+        new.run("restore", "--from", backup, "--copy", "--topic", "t", "--as", "copy", *self.flags)
         for topic in ("t", "copy"):
             self.assertEqual(new.run_until_ok("consume", topic).split(), RECORDS)
 
