@@ -39,7 +39,8 @@ absl::Status AskAccess(const security::Access& access, const security::Caller& c
   if (!operation) {
     return absl::InvalidArgumentError(base::StrCat(
         "\"", question.action, "\" is no action, and no operation on a ", ToString(resource.kind),
-        "; use read, write, create, delete, alter, describe, describe-configs or alter-configs"));
+        "; use read, write, create, delete, alter, describe, describe-configs or alter-configs, or "
+        "a policy's produce, consume or cluster"));
   }
   answer.why = "allowed: a policy does not restrict this operation";
   answer.allowed = Authorize(&access, caller, *operation, {.name = resource.name}).ok();

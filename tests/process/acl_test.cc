@@ -92,10 +92,10 @@ TEST_F(AclTest, TellsProgramsToo) {
 }
 
 TEST_F(AclTest, AnUnknownActionIsUsageAndListsTheKnown) {
-  const auto done = Check({"alice", "orders/1", "write"});
+  const auto done = Check({"alice", "orders/1", "publish"});
   EXPECT_EQ(done.exit_code, 2);
-  for (const char* action :
-       {"write", "produce", "consume", "create", "delete", "alter", "describe", "cluster"}) {
+  for (const char* action : {"publish", "write", "produce", "consume", "create", "delete", "alter",
+                             "describe", "cluster"}) {
     EXPECT_THAT(done.err, HasSubstr(action));
   }
 }
