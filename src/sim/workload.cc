@@ -163,12 +163,12 @@ void Workload::NoteProduce(GroupId group, bool answered) {
   vain.committed = cluster_.history().Shown(group);
 }
 
-bool Workload::TakesNothing(GroupId group) const {
+bool Workload::TakesNothing(GroupId group, int64_t after_ms) const {
   const auto vain = vain_.find(group);
   // Kafka clients do not note their attempts, but may have written since.
   if (vain == vain_.end() || cluster_.history().Shown(group) > vain->second.committed) return false;
   const int64_t now_ms = cluster_.world().now_ms();
-  return now_ms - vain->second.since_ms >= kInVainMs &&
+  return now_ms - vain->second.since_ms >= kInVainMs && vain->second.last_ms > after_ms &&
          now_ms - vain->second.last_ms <= kStillTriedMs;
 }
 

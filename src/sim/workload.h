@@ -58,8 +58,8 @@ class Workload {
 
   // A client sent a batch to this group, and it was taken or refused; or nobody took it.
   void NoteProduce(GroupId group, bool answered);
-  // Whether clients have tried in vain for more than a moment, and still do.
-  bool TakesNothing(GroupId group) const;
+  // Whether clients have tried in vain for more than a moment, and still do, also after `after_ms`.
+  bool TakesNothing(GroupId group, int64_t after_ms = 0) const;
 
   uint64_t reads() const { return reads_; }
   // Batches that came by ConsumeStream.

@@ -155,7 +155,6 @@ void WhyCheck::LookAtPartition(const cluster::Metadata& metadata, const cluster:
                                size_t index, std::set<std::string>& found) {
   const GroupId group = topic.group(index);
   const std::string text = metadata.GroupText(group);
-  if (workload_.TakesNothing(group)) found.insert(text + " takes no writes");
   const std::vector<NodeId>& replicas = topic.partitions[index].replicas;
   if (static_cast<int32_t>(replicas.size()) < metadata.ReplicationFactor(topic)) {
     found.insert(text + " has too few replicas");
@@ -183,6 +182,11 @@ void WhyCheck::LookAtPartition(const cluster::Metadata& metadata, const cluster:
     }
   }
   if (!led) found.insert(text + " has no leader");
+  // A write that failed before the partition got its leader says nothing about that leader.
+  if (!led) led_since_ms_.erase(group);
+  const int64_t after_ms =
+      led ? led_since_ms_.try_emplace(group, world_.now_ms()).first->second : 0;
+  if (workload_.TakesNothing(group, after_ms)) found.insert(text + " takes no writes");
 }
 
 // Whether the replica still lacks entries that were committed a while ago.

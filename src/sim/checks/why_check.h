@@ -57,6 +57,7 @@ class WhyCheck {
   const Workload& workload_;
   bool stopped_ = false;
   std::map<std::string, int64_t> since_ms_;  // of each hindrance
+  std::map<GroupId, int64_t> led_since_ms_;
   // Of each replica: what was committed when it last had all that was committed a moment before.
   struct Progress {
     Offset goal;
