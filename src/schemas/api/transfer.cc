@@ -22,7 +22,7 @@ absl::StatusOr<ForeignVersion> ReadForeign(const Call& call, const nlohmann::jso
                         .id = Int32Of(Member(body, "id")).value_or(-1),
                         .deleted = Member(body, "deleted") == true};
   if (call.request.subject.empty() || version.number < 1 || version.id < 0) {
-    return ApiError(ApiCode::kBadRequest, "A schema needs a subject, a \"version\" and an \"id\"");
+    return ApiError(ApiCode::kBadRequest, R"(A schema needs a subject, a "version" and an "id")");
   }
   return ForeignVersion{std::move(schema), version};
 }

@@ -59,10 +59,10 @@ absl::StatusOr<TransferFailures> Transfer::Run(const Bundle& bundle, const Versi
   for (const VersionKey& key : wanted) CAIRN_RETURN_IF_ERROR(Visit(bundle, key, 0, failures));
   if (options_.mode != TransferMode::kReplace || !refusal_.ok()) return failures;
   for (const auto& [subject, level] : bundle.levels) {
-    const absl::Status set = Post(base::StrCat("/schemas/import", subject.empty() ? "" : "/",
-                                               decoding::EscapeSubject(subject), "?overwrite=true"),
-                                  {{"compatibilityLevel", level}})
-                                 .status();
+    absl::Status set = Post(base::StrCat("/schemas/import", subject.empty() ? "" : "/",
+                                         decoding::EscapeSubject(subject), "?overwrite=true"),
+                            {{"compatibilityLevel", level}})
+                           .status();
     if (set.ok()) continue;
     if (!absl::IsFailedPrecondition(set)) return set;
     failures[{subject, 0}] = absl::FailedPreconditionError(base::StrCat(

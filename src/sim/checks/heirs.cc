@@ -342,9 +342,14 @@ class Restoration {
     const Offset begin = partition.log_start();
     const uint64_t bytes_before = read_bytes_;
     ReadBack(one, partition, begin);
-    // Objects hold more bytes than their records.
+    // Objects hold more bytes than their records, and those of a quiet topic far more.
+    uint64_t header_bytes = 0;
+    for (const auto& [name, bytes] : world_.store.Objects()) {
+      if (archive::ParseObjectName(one.old_folder, name) >= begin)
+        header_bytes += log::kStoreHeaderBytes;
+    }
     if (!world_.failed() && begin > one.start() && one.cut.deleted_before == Offset() &&
-        !IsShared(one) && read_bytes_ - bytes_before < kKeptBytes / 2) {
+        !IsShared(one) && 2 * (read_bytes_ - bytes_before) + header_bytes < kKeptBytes) {
       Find(one, base::StrCat("retention has left nothing but ", read_bytes_ - bytes_before,
                              " bytes from offset ", begin.value()));
     }
