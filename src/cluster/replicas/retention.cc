@@ -14,9 +14,13 @@ void Retention::Start() {
 }
 
 void Retention::RunPass() {
+  if (std::exchange(is_choosing_, true)) return;
   const MetadataGate::View view = core_.gate->newest();
-  const base::Gather<std::vector<Expired>> pass(core_.scope.Bind(
-      [this, view](std::vector<Expired> expired) { ConfirmAndRemove(view, std::move(expired)); }));
+  const base::Gather<std::vector<Expired>> pass(
+      core_.scope.Bind([this, view](std::vector<Expired> expired) {
+        is_choosing_ = false;
+        ConfirmAndRemove(view, std::move(expired));
+      }));
   for (const auto& hosted : core_.host->All()) {
     const Topic* const topic = view->metadata.FindTopic(TopicOf(hosted->spec.group));
     if (hosted->partition == nullptr || topic == nullptr) continue;

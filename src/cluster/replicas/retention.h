@@ -29,6 +29,7 @@ class Retention {
   void ConfirmAndRemove(const MetadataGate::View& chosen_by, std::vector<Expired> expired);
 
   NodeCore& core_;
+  bool is_choosing_ = false;    // later passes are skipped, so that no jobs pile up on a slow disk
   bool is_confirming_ = false;  // later passes still roll logs, but remove nothing
 };
 
