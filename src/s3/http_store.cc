@@ -213,7 +213,7 @@ void HttpStore::Delete(std::string name, DeleteDone done) {
 }
 
 absl::StatusOr<HttpAnswer> HttpStore::Send(HttpRequest request, const std::string& what) {
-  const absl::Status authorized = protocol_->Authorize(request, NowSeconds(), stopping_);
+  absl::Status authorized = protocol_->Authorize(request, NowSeconds(), stopping_);
   // Callers would take a missing credentials file for a missing object.
   if (absl::IsNotFound(authorized)) return absl::FailedPreconditionError(authorized.message());
   if (!authorized.ok() && !absl::IsUnavailable(authorized)) return authorized;

@@ -113,11 +113,11 @@ NodeId StableStore::GroupState::SoleVoter() const {
   for (const auto& [index, one] : configurations) {
     if (newest == nullptr || one.term >= newest->term) newest = &one;
   }
-  if (newest == nullptr) return NodeId();
+  if (newest == nullptr) return {};
   for (const Member& member : newest->configuration.members()) {
     if (newest->configuration.IsSoleVoter(member.node)) return member.node;
   }
-  return NodeId();
+  return {};
 }
 
 absl::StatusOr<std::vector<GroupId>> StableStore::Groups() const {
@@ -309,6 +309,7 @@ absl::StatusOr<std::set<NodeId>> StableStore::LostNodes() const {
 
 absl::Status StableStore::AddLostNodes(const std::set<NodeId>& nodes) {
   std::vector<env::KeyValueStore::Change> changes;
+  changes.reserve(nodes.size());
   for (const NodeId node : nodes) {
     changes.push_back({absl::StrFormat("%s%08x", kLostKey, node.value()), std::string()});
   }

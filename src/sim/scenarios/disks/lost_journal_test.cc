@@ -7,6 +7,7 @@
 
 #include "cluster/loss/loss_acceptance.h"
 #include "env/files.h"
+#include "log/loss_gap.h"
 #include "sim/sim_cluster_testing.h"
 
 namespace cairn::sim {
@@ -70,15 +71,22 @@ class LostJournalTest : public SimClusterTest, public testing::WithParamInterfac
   void ExpectNoLeader() {
     EXPECT_FALSE(RunUntil([&] { return Leader() != nullptr; }));
   }
+  void ExpectAllRecords(const Machine& machine) {
+    const auto kept = ReplicaOn(machine)->log();
+    EXPECT_EQ(kept->end_offset(), has_gap_ ? log::OffsetAfterLossGap(end_) : end_);
+    const auto last = kept->Read(end_ - 1, end_, 1);
+    EXPECT_TRUE(last.ok() && last->size() == 1) << last.status();
+  }
   void ExpectHealed() {
     ASSERT_TRUE(RunUntil([&] { return Settled() && WhatIsSaidBy(0) == "said:\n"; }))
         << WhatIsSaidBy(0);
     for (const Machine* const machine : {&a_, &b_, &c_}) {
-      EXPECT_EQ(ReplicaOn(*machine)->log()->end_offset(), end_);
+      ExpectAllRecords(*machine);
       EXPECT_FALSE(ReplicaOn(*machine)->awaits_lost_entries());
     }
   }
 
+  bool has_gap_ = false;
   Machine& a_ = cluster_.machine(GetParam() % 3);
   Machine& b_ = cluster_.machine((GetParam() + 1) % 3);
   Machine& c_ = cluster_.machine((GetParam() + 2) % 3);
@@ -136,6 +144,7 @@ TEST_P(LostJournalTest, AnAcceptedLossContinuesFromTheMostUpToDateLog) {
   a_.Resume();
   ExpectNoLeader();
   Accept(b_);
+  has_gap_ = true;
   ExpectHealed();
   EXPECT_TRUE(Accept(b_).empty());
 }
@@ -150,7 +159,8 @@ TEST_P(LostJournalTest, ALostNodeIsLeftOutOnRequest) {
   ExpectNoLeader();
   Accept(b_, {.without = {lost}});
   ASSERT_TRUE(RunUntil([&] { return Leader() != nullptr; }));
-  EXPECT_EQ(ReplicaOn(*Leader())->log()->end_offset(), end_);
+  has_gap_ = true;
+  ExpectAllRecords(*Leader());
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, LostJournalTest, testing::Range<uint64_t>(1, 7));

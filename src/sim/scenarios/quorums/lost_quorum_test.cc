@@ -18,10 +18,14 @@ class LostQuorumTest : public QuorumSimTest {
     cluster_.machine(number).Wipe();
     cluster_.machine(number).Boot();
   }
-  absl::StatusOr<LossDecisions> AcceptLoss(const std::vector<NodeId>& without, bool dry_run) {
+  // The readers of StartClients require contiguous offsets.
+  static constexpr cluster::LossChoice kWithoutGap{.leaves_gap = false};
+  absl::StatusOr<LossDecisions> AcceptLoss(const std::vector<NodeId>& without, bool dry_run,
+                                           cluster::LossChoice choice = {}) {
     return Await<LossDecisions>([&](const auto& done) {
       cluster_.machine(0).node().loss_acceptance().Accept(
-          {.without = {without.begin(), without.end()}, .dry_run = dry_run}, done);
+          {.without = {without.begin(), without.end()}, .dry_run = dry_run, .choice = choice},
+          done);
     });
   }
 };
@@ -124,7 +128,7 @@ TEST_F(LostOldNodeTest, DoesNotKeepTheOperatorFromAcceptingItsLoss) {
   Create("t", {{1, 2}});
   cluster_.machine(1).Retire();
   world_.fabric.RunFor(10 * kSecond);
-  ASSERT_EQ(AcceptLoss({ids_[1]}, false).status(), absl::OkStatus());
+  ASSERT_EQ(AcceptLoss({ids_[1]}, false, kWithoutGap).status(), absl::OkStatus());
   StartClients();
   EXPECT_TRUE(WritesWithin(30)) << WhatIsSaidBy(0);
   EXPECT_TRUE(HasNewFeatures());
@@ -184,7 +188,7 @@ TEST_F(LostQuorumTest, ASurvivorThatMayHaveForgottenEntriesWaitsForTheOperator) 
   Replace(1);
   EXPECT_FALSE(WritesWithin(60));
   EXPECT_TRUE(Says(0, "accept-loss")) << WhatIsSaidBy(0);
-  ASSERT_TRUE(AcceptLoss({ids_[1]}, false).ok());
+  ASSERT_TRUE(AcceptLoss({ids_[1]}, false, kWithoutGap).ok());
   EXPECT_TRUE(WritesWithin(30)) << WhatIsSaidBy(0);
   ExpectNothingLost();
 }
