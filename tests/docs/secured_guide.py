@@ -35,6 +35,10 @@ def producer_settings() -> dict[str, str]:
     return access.kafka_settings(ADDRESS, user_for("produce"))
 
 
+def worker_settings() -> dict[str, str]:
+    return access.kafka_settings(ADDRESS, user_for("consume", "--queue"))
+
+
 def registry_settings() -> dict[str, str]:
     return access.registry_settings(ADDRESS, user_for("schema", "register"))
 

@@ -159,9 +159,8 @@ class SchemaRestore {
     const auto verdicts = transfer.RunFor(bundle, topics, scope);
     if (!verdicts.ok()) {
       if (!absl::IsUnimplemented(verdicts.status()))
-        return absl::Status(
-            verdicts.status().code(),
-            base::StrCat("cannot restore the schemas: ", verdicts.status().message(), kAdvice));
+        return {verdicts.status().code(),
+                base::StrCat("cannot restore the schemas: ", verdicts.status().message(), kAdvice)};
       // A different _schemas is a reason to expect conflicts.
       not_copied_.empty() ? Warn(ids, base::StdView(verdicts.status().message()))
                           : Refuse(ids, verdicts.status());

@@ -104,8 +104,10 @@ AccessFindings CompareAccess(const StateReading& source, const StateReading& her
     }
   }
   found.blocks_promotion = stored.is_exact() && (found.is_unverified || !found.differences.empty());
-  for (auto user = missing_users.rbegin(); user != missing_users.rend(); ++user)
-    found.differences.insert(found.differences.begin(), "user " + *user + ": is missing here");
+  ptrdiff_t place = 0;
+  for (const std::string& user : missing_users)
+    found.differences.insert(found.differences.begin() + place++,
+                             "user " + user + ": is missing here");
   return found;
 }
 

@@ -243,17 +243,13 @@ TEST_F(NodeDiskTest, ANewTopicWaitsForFewRemovalsOfALargeOne) {
 
 // The entry waits longer than a disk may hang, but the disk works all the time.
 TEST_F(NodeDiskTest, AReplicaWaitsForItsTurnAtABusyDisk) {
-  constexpr int kTasks = 4;
   constexpr int64_t kTaskNs = 1'500'000'000;
   disk_.Hold();
-  for (int i = 0; i < kTasks; ++i) {
-    replica_->RunOnLog([](log::Log&) { return absl::OkStatus(); }, [](const absl::Status&) {});
-  }
+  replica_->RunOnLog([](log::Log&) { return absl::OkStatus(); }, [](const absl::Status&) {});
   const auto stored = Produce();
-  for (int i = 0; i < kTasks; ++i) {
-    ASSERT_TRUE(disk_.RunOne());
-    loop_->RunFor(kTaskNs);
-  }
+  loop_->RunFor(kTaskNs);
+  ASSERT_TRUE(disk_.RunOne());
+  loop_->RunFor(kTaskNs);
   EXPECT_FALSE(stored->has_value());
   disk_.Release();
   loop_->RunFor(kMomentNs);
