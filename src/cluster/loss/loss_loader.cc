@@ -77,6 +77,9 @@ void LossLoader::StartQueued() {
         [this, load](const absl::StatusOr<archive::ChainEnd>& end) {
           if (!end.ok() || !archive::IsAhead(*end, load->log.last.term, load->log.last.index))
             return Finish(load, end.status());
+          // All of them were deleted, so their objects may be gone.
+          if (std::max(end->log_start, load->spec.deleted_before) >= end->offset)
+            return Finish(load, absl::OkStatus());
           load->archived_end = end->offset;
           LoadFrom(load, load->log.end_offset);
         });
