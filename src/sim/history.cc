@@ -5,6 +5,7 @@
 
 #include "base/strings.h"
 #include "log/batch_thinning.h"
+#include "log/loss_gap.h"
 #include "log/records.h"
 
 namespace cairn::sim {
@@ -167,6 +168,10 @@ bool History::Take(GroupId id, Group& group, const log::Entry& entry, const std:
     const Fact& fact = known->second;
     world_.coverage.Judged("same-entry");
     if (fact.hash == hash) return true;
+    // An archive that ends within the gap of a loss continues with the rest of that batch.
+    if (fact.end - fact.base == log::kLossGapBatchOffsets && h.hollow() && h.term == fact.term &&
+        h.base_offset > fact.base && h.end_offset() == fact.end)
+      return true;
     return wrong(base::StrCat("(", KeyOf(entry.body()),
                               ") differs from what was committed there: ", fact.key, " of term ",
                               fact.term.value(), " at offset ", fact.base.value()));

@@ -77,9 +77,6 @@ void LossLoader::StartQueued() {
         [this, load](const absl::StatusOr<archive::ChainEnd>& end) {
           if (!end.ok() || !archive::IsAhead(*end, load->log.last.term, load->log.last.index))
             return Finish(load, end.status());
-          // All of them were deleted, so their objects may be gone.
-          if (std::max(end->log_start, load->spec.deleted_before) >= end->offset)
-            return Finish(load, absl::OkStatus());
           load->archived_end = end->offset;
           LoadFrom(load, load->log.end_offset);
         });
@@ -90,6 +87,9 @@ void LossLoader::LoadFrom(const SharedLoad& load, Offset offset) {
   archive_.ReadObject(
       load->spec.group, offset,
       [this, load, offset](absl::StatusOr<archive::ArchivedEntries> read) {
+        // The objects of deleted records may be gone.
+        if (absl::IsNotFound(read.status()) && load->spec.deleted_before >= load->archived_end)
+          return Finish(load, absl::OkStatus());
         if (!read.ok()) return Finish(load, read.status());
         const Offset first = read->entries.front().header.base_offset;
         const Offset end = read->end.offset;
