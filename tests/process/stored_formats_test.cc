@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_replace.h"
 #include "process/await.h"
 #include "process/child_process.h"
 #include "process/server_process.h"
@@ -89,7 +90,10 @@ class StoredFormatsTest : public ::testing::Test {
       FinishedProcess now;
       EXPECT_TRUE(Await([&] {
         now = RunCommand(command);
-        return now.out == ReadWholeFile(data_ / file);
+        // Exports of 0.5 lack the finished jobs of the sample's queue.
+        return absl::StrReplaceAll(now.out,
+                                   {{"\n        start: 1\n        finished:\n          - \"2+2\"",
+                                     " {start: 1}"}}) == ReadWholeFile(data_ / file);
       })) << file
           << ": " << now.out << now.err;
     };
