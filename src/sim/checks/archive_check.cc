@@ -12,6 +12,7 @@
 #include "base/strings.h"
 #include "cluster/plan/group_id.h"
 #include "env/waiting.h"
+#include "log/loss_gap.h"
 
 namespace cairn::sim {
 namespace {
@@ -38,7 +39,11 @@ Offset WalkChain(SimCluster& cluster, const Objects& objects, GroupId group,
       cluster.world().Find(base::StrCat(name, ": ", tail.status().ToString()));
       break;
     }
-    if (name != archive::ObjectName(folder, end.offset) || tail->summary.first_index < end.index) {
+    // After an accepted loss, the chain may continue within the gap, at a lower index.
+    const bool enters_gap = tail->summary.end.term > end.term &&
+                            tail->summary.end.offset - end.offset >= log::kLossGapBatchOffsets / 2;
+    if (name != archive::ObjectName(folder, end.offset) ||
+        (tail->summary.first_index < end.index && !enters_gap)) {
       cluster.world().Find(base::StrCat(name, " does not continue the chain, which ends at offset ",
                                         end.offset.value()));
       break;
