@@ -13,7 +13,6 @@ namespace {
 // Commands of Redpanda's rpk. They are no aliases, because their options and output differ.
 constexpr std::pair<std::string_view, std::string_view> kRpkCommands[] = {
     {"cluster config", "cluster set"},
-    {"cluster health", "cluster why"},
     {"cluster info", "cluster status"},
     {"cluster maintenance", "cluster demote"},
     {"cluster metadata", "cluster status"},
