@@ -2,7 +2,7 @@
 // log is clean, and the marks that allow deletions to be dropped.
 //
 // Without the file, the next pass begins at the start of the log, which costs only time. See
-// docs/formats/compaction.md.
+// docs/formats/log-start.md.
 #pragma once
 
 #include <cstdint>
