@@ -17,6 +17,8 @@ constexpr base::Backoff kMarkerBackoffNs(kSecondNs / 10, 2 * kSecondNs);
 // A transaction up to this size finds room when larger ones wait: about 500 partitions.
 constexpr size_t kSmallTransactionBytes = 4 << 10;
 constexpr size_t kMaxQueuedRequests = 1'000;
+// A predicted group is added without a check of the pool.
+constexpr size_t kMaxPredictedGroupBytes = 255;
 
 template <typename Item>
 void SortDistinct(std::vector<Item>& items) {
@@ -147,6 +149,11 @@ void TransactionCoordinator::Begin(Slot& slot) {
   if (NeedsProducerId(state, request) && slot.spare_producer_id < 0)
     return AllocateProducerId(slot);
   Step step = Decide(state, request, slot.spare_producer_id, dependencies_.clock.WallMs());
+  if (request.operation == Operation::kVerify && step.answer.error == ErrorCode::kNone &&
+      !slot.predicted_group.empty() &&
+      std::ranges::binary_search(request.groups, slot.predicted_group)) {
+    step.answer = {.error = ErrorCode::kTransactionAbortable};
+  }
   const bool accepted =
       step.answer.error == ErrorCode::kNone || step.then == Step::Then::kRetryWhenIdle;
   if (accepted && !AdmitConnection(slot, request)) {
@@ -162,6 +169,7 @@ void TransactionCoordinator::Begin(Slot& slot) {
         state == nullptr ? ErrorCode::kPolicyViolation : ErrorCode::kConcurrentTransactions;
     return Finish(slot, {.answer = {.error = error}});
   }
+  PredictGroup(slot, step);
   // A deposed coordinator may hand out an old number: partitions reject it. Every other answer has
   // to come from the leader. That includes an addition in a request of its own, which has an
   // origin: its client gets no number, and a lost addition would fail its next write fatally.
@@ -185,6 +193,22 @@ void TransactionCoordinator::Begin(Slot& slot) {
   };
   if (records.empty()) return log_.Confirm(std::move(then));
   log_.Write(std::move(records), std::move(then));
+}
+
+// A producer usually commits offsets of the same group in each transaction. Storing that group with
+// the first partition saves one sync. A wrong prediction costs one marker.
+void TransactionCoordinator::PredictGroup(Slot& slot, Step& step) {
+  const Request& request = slot.queue.front().request;
+  if (request.operation != Operation::kAdd || step.answer.error != ErrorCode::kNone) return;
+  if (auto* const opened = step.record ? std::get_if<Transaction>(&*step.record) : nullptr) {
+    slot.predicted_group = std::exchange(slot.requested_group, "");
+    if (!opened->groups.empty()) slot.predicted_group.clear();
+    if (!slot.predicted_group.empty()) opened->groups = {slot.predicted_group};
+  }
+  for (const std::string& group : request.groups) {
+    if (group == slot.predicted_group) slot.predicted_group.clear();
+    if (group.size() <= kMaxPredictedGroupBytes) slot.requested_group = group;
+  }
 }
 
 absl::StatusOr<base::SharedPool::Lease> TransactionCoordinator::TakeRoom(const Transaction* state,
@@ -266,6 +290,7 @@ void TransactionCoordinator::Finish(Slot& slot, const Step& step) {
     if (request.operation == Operation::kInit) {
       slot.ends = slot.additions = {};
       slot.offsets = {};
+      slot.requested_group.clear();
     }
     if (stored->phase == Phase::kEnding) {
       TransactionCounters& counters = dependencies_.counters;

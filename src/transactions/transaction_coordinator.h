@@ -120,6 +120,8 @@ class TransactionCoordinator final : public std::enable_shared_from_this<Transac
     ConnectionOrder ends;
     ConnectionOrder additions;
     GroupOrders offsets;
+    std::string requested_group;  // by the client, in the current or last transaction
+    std::string predicted_group;  // added to that transaction without a request
   };
 
   int64_t now_ns() const { return dependencies_.clock.MonotonicNs(); }
@@ -129,6 +131,7 @@ class TransactionCoordinator final : public std::enable_shared_from_this<Transac
   void Advance(const std::string& id);
   // These take the first request of the slot's queue.
   void Begin(Slot& slot);
+  static void PredictGroup(Slot& slot, Step& step);
   void AllocateProducerId(Slot& slot);
   void Finish(Slot& slot, const Step& step);
   bool IsDue(const Slot& slot, const Transaction* state, Operation operation) const;

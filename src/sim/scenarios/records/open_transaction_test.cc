@@ -2,8 +2,11 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
+#include "groups/group_client.h"
 #include "gtest/gtest.h"
 #include "log/records.h"
 #include "sim/clients/kafka_connection.h"
@@ -59,6 +62,55 @@ class OpenTransactionTest : public SimClusterTest {
                .number);
   }
 
+  template <typename Call>
+  typename Call::Answer AskGroup(const Call& call) {
+    Machine& machine = cluster_.machine(0);
+    groups::GroupClient client(machine.node(), machine.groups(), world_.fabric);
+    std::optional<absl::StatusOr<typename Call::Answer>> answer;
+    groups::Ask(client, call, 30 * kSecond, [&](auto given) { answer = std::move(given); });
+    EXPECT_TRUE(RunUntil([&] { return answer.has_value(); }));
+    EXPECT_TRUE(answer.value().ok() && (*answer)->error == kafka::ErrorCode::kNone);
+    return answer->value_or(typename Call::Answer());
+  }
+  void CommitPending(const std::string& group, int64_t number) {
+    AskGroup(groups::CommitPendingCall{
+        group,
+        {},
+        {.group = group,
+         .producer = producer_.id,
+         .number = number,
+         .offsets = {{.topic = "t", .topic_id = topic()->id, .offset = 1, .metadata = ""}}}});
+  }
+  bool HasPendingOffsets(const std::string& group) {
+    const auto pending = AskGroup(groups::ReadOffsetsCall{group}).pending;
+    return pending && !pending->empty();
+  }
+  int64_t AddGroup(const std::string& group) {
+    return Ask({.operation = transactions::Operation::kAdd,
+                .id = "a",
+                .producer = producer_,
+                .groups = {group}})
+        .number;
+  }
+  void CommitAndBeginNext() {
+    Ask({.operation = transactions::Operation::kEnd,
+         .id = "a",
+         .producer = producer_,
+         .commit = true});
+    Ask({.operation = transactions::Operation::kAdd,
+         .id = "a",
+         .producer = producer_,
+         .partitions = {topic()->group(0)}});
+  }
+  uint64_t CountCoordinatorRecords() {
+    uint64_t count = 0;
+    for (const auto& hosted : cluster_.machine(0).node().host().All()) {
+      if (hosted->spec.topic.name == "__transactions")
+        count += hosted->partition->high_watermark().value();
+    }
+    return count;
+  }
+
   broker::ShardPartition& partition() {
     return *cluster_.machine(0).node().host().Find(topic()->group(0))->partition;
   }
@@ -85,6 +137,48 @@ TEST_F(OpenTransactionTest, OneThatNoCoordinatorKnowsIsAborted) {
   world_.fabric.RunFor(7 * kMinute);
   EXPECT_FALSE(IsOpen());
   EXPECT_EQ(partition().aborted()->size(), 1U);
+}
+
+TEST_F(OpenTransactionTest, OnlyOffsetsThatNoCoordinatorKnowsAreAborted) {
+  CommitPending("known", AddGroup("known"));
+  CommitPending("forgotten", 99);
+  ASSERT_TRUE(HasPendingOffsets("forgotten"));
+  world_.fabric.RunFor(3 * kMinute);
+  EXPECT_FALSE(HasPendingOffsets("forgotten"));
+  EXPECT_TRUE(AskGroup(groups::ReadOffsetsCall{"forgotten"}).offsets.empty());
+  EXPECT_TRUE(HasPendingOffsets("known"));
+}
+
+TEST_F(OpenTransactionTest, AddingTheGroupOfThePreviousOneNeedsNoWrite) {
+  AddGroup("g");
+  CommitAndBeginNext();
+  uint64_t records = CountCoordinatorRecords();
+  CommitPending("g", AddGroup("g"));
+  EXPECT_EQ(CountCoordinatorRecords(), records);
+  CommitAndBeginNext();
+  EXPECT_EQ(AskGroup(groups::ReadOffsetsCall{"g"}).offsets.size(), 1U);
+
+  // A transaction without the group ends the prediction.
+  CommitAndBeginNext();
+  records = CountCoordinatorRecords();
+  AddGroup("g");
+  EXPECT_EQ(CountCoordinatorRecords(), records + 1);
+}
+
+TEST_F(OpenTransactionTest, APredictedGroupRejectsOffsetsUntilTheClientAddsIt) {
+  AddGroup("g");
+  CommitAndBeginNext();
+  const transactions::Request verify{.operation = transactions::Operation::kVerify,
+                                     .id = "a",
+                                     .producer = producer_,
+                                     .groups = {"g"}};
+  std::optional<kafka::ErrorCode> error;
+  cluster_.machine(0).transactions().Ask(
+      verify, [&](const transactions::Answer& given) { error = given.error; });
+  ASSERT_TRUE(RunUntil([&] { return error.has_value(); }));
+  EXPECT_EQ(error, kafka::ErrorCode::kTransactionAbortable);
+  const int64_t number = AddGroup("g");
+  EXPECT_EQ(Ask(verify).number, number);
 }
 
 TEST_F(OpenTransactionTest, LibrdkafkaIsSentToThisNodeWhileAGroupHasNoCoordinator) {
