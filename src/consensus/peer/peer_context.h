@@ -67,6 +67,16 @@ struct PeerContext {
     to.writes += bytes->writes.load(std::memory_order_relaxed);
   }
 
+  void AddConnections(PeerCounters& to) const {
+    to.dials += dials.load(std::memory_order_relaxed);
+    to.connects += connects.load(std::memory_order_relaxed);
+    to.disconnects += disconnects.load(std::memory_order_relaxed);
+    to.accepts += accepts.load(std::memory_order_relaxed);
+    for (size_t i = 0; i < kPeerRejections; ++i) {
+      to.rejections[i] += rejections[i].load(std::memory_order_relaxed);
+    }
+  }
+
   // Counts and tells.
   void Reject(PeerRejection kind, const std::string& address, const absl::Status& why) {
     rejections[static_cast<size_t>(kind)].fetch_add(1, std::memory_order_relaxed);

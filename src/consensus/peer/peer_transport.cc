@@ -89,13 +89,7 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
     PeerCounters counters;
     context_->AddTraffic(counters);
     for (const auto& lane : lanes_) lane->context().AddTraffic(counters);
-    counters.dials = context_->dials.load(std::memory_order_relaxed);
-    counters.connects = context_->connects.load(std::memory_order_relaxed);
-    counters.disconnects = context_->disconnects.load(std::memory_order_relaxed);
-    counters.accepts = context_->accepts.load(std::memory_order_relaxed);
-    for (size_t i = 0; i < kPeerRejections; ++i) {
-      counters.rejections[i] = context_->rejections[i].load(std::memory_order_relaxed);
-    }
+    context_->AddConnections(counters);
     return counters;
   }
 
@@ -104,6 +98,19 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
   void Post(Task task) {
     context_->deps.loop->Post(
         [self = shared_from_this(), task = std::move(task)]() mutable { task(*self); });
+  }
+
+  void PostCall(auto call, const auto& to, uint16_t method, std::string payload, int64_t timeout_ns,
+                CallDone done) {
+    if (payload.size() > kMaxPayloadBytes) {
+      return Post([done = std::move(done)](Impl&) mutable {
+        done(absl::InvalidArgumentError("the payload is over the limit of one frame"));
+      });
+    }
+    const auto shared = std::make_shared<const std::string>(std::move(payload));
+    Post([=, crc = base::Crc32c(*shared), done = std::move(done)](Impl& impl) mutable {
+      (impl.*call)(to, method, shared, crc, timeout_ns, std::move(done));
+    });
   }
 
   // ---- the loop ----
@@ -561,29 +568,12 @@ void PeerTransport::NotifyWritable(NodeId node, absl::AnyInvocable<void()> callb
 
 void PeerTransport::Call(NodeId to, uint16_t method, std::string payload, int64_t timeout_ns,
                          CallDone done) {
-  if (payload.size() > kMaxPayloadBytes) {
-    return impl_->Post([done = std::move(done)](Impl&) mutable {
-      done(absl::InvalidArgumentError("the payload is over the limit of one frame"));
-    });
-  }
-  const auto shared = std::make_shared<const std::string>(std::move(payload));
-  impl_->Post([to, method, shared, crc = base::Crc32c(*shared), timeout_ns,
-               done = std::move(done)](Impl& impl) mutable {
-    impl.Call(to, method, shared, crc, timeout_ns, std::move(done));
-  });
+  impl_->PostCall(&Impl::Call, to, method, std::move(payload), timeout_ns, std::move(done));
 }
 void PeerTransport::CallAddress(const std::string& address, uint16_t method, std::string payload,
                                 int64_t timeout_ns, CallDone done) {
-  if (payload.size() > kMaxPayloadBytes) {
-    return impl_->Post([done = std::move(done)](Impl&) mutable {
-      done(absl::InvalidArgumentError("the payload is over the limit of one frame"));
-    });
-  }
-  const auto shared = std::make_shared<const std::string>(std::move(payload));
-  impl_->Post([address, method, shared, crc = base::Crc32c(*shared), timeout_ns,
-               done = std::move(done)](Impl& impl) mutable {
-    impl.CallAddress(address, method, shared, crc, timeout_ns, std::move(done));
-  });
+  impl_->PostCall(&Impl::CallAddress, address, method, std::move(payload), timeout_ns,
+                  std::move(done));
 }
 
 std::optional<int64_t> PeerTransport::LastHeardMs(NodeId node) const {
