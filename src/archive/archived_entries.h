@@ -18,13 +18,15 @@ struct EntryRange {
   Offset offset;
   Index from;
   Index limit;
+  // Also reads the small objects after the first one, concurrently and up to kReadAheadBytes.
+  bool reads_ahead = false;
 };
 
-// All of one object.
+// Consecutive entries: of one object, or of several with EntryRange::reads_ahead.
 struct ArchivedEntries {
   Term term_before;                 // of the entry before the first one
   std::vector<log::Entry> entries;  // not empty; their checksums are right
-  ChainEnd end;                     // of the object, for CheckContinues
+  ChainEnd end;                     // of the last object, for CheckContinues
 };
 
 // Reads the first of them, as many as one object has. `done` runs on the store's executor; `store`

@@ -17,8 +17,6 @@ namespace {
 // The producer state that one partition keeps between objects. Most partitions have few producers;
 // 1,000 partitions take 64 MB at most.
 constexpr size_t kKeptProducersBytes = 64 << 10;
-// The pause after a failure doubles each time, to spare the store. A minute is little beside the
-// delay that records have anyway.
 
 std::optional<std::string> KeepIfSmall(std::string producers) {
   if (producers.size() > kKeptProducersBytes) return std::nullopt;
@@ -68,8 +66,7 @@ void Archiver::Write(Done done) {
 }
 
 void Archiver::FindEnd() {
-  // The chain has probably passed the beginning of the log, so few objects are listed from there.
-  FindLastObject(*dependencies_.store, options_.folder, committed_.log->first().offset,
+  FindLastObject(*dependencies_.store, options_.folder, committed_.end_offset,
                  [self = shared_from_this()](absl::StatusOr<std::optional<LastObject>> found) {
                    if (!found.ok()) return self->Fail(found.status());
                    self->TakeEnd(*found);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "archive/concurrent_requests.h"
+
 namespace cairn::archive {
 namespace {
 
@@ -10,6 +12,8 @@ namespace {
 constexpr size_t kLargestBlockBytes = 4 << 20;
 constexpr size_t kSmallestBlockBytes = 1 << 20;
 constexpr int64_t kReaderPeriodMs = 10'000;
+// Keeps the store's connections busy without a long queue.
+constexpr size_t kRequestsOfAllReaders = 4 * kConcurrentRequests;
 
 }  // namespace
 
@@ -52,10 +56,18 @@ void BlockCache::NoteReader(ChainId chain, int64_t now_ms) {
   readers_.insert(chain);
 }
 
-size_t BlockCache::block_bytes() const {
+size_t BlockCache::active_readers() const {
   const base::MutexLock lock(mutex_);
-  const size_t readers = std::max({readers_.size(), earlier_readers_, size_t{1}});
-  return std::clamp(pinned_->limit_bytes() / 2 / readers, kSmallestBlockBytes, kLargestBlockBytes);
+  return std::max({readers_.size(), earlier_readers_, size_t{1}});
+}
+
+size_t BlockCache::block_bytes() const {
+  return std::clamp(pinned_->limit_bytes() / 2 / active_readers(), kSmallestBlockBytes,
+                    kLargestBlockBytes);
+}
+
+size_t BlockCache::block_objects() const {
+  return std::clamp(kRequestsOfAllReaders / active_readers(), size_t{1}, kConcurrentRequests);
 }
 
 BlockCache::Room BlockCache::Reserve(size_t bytes, int64_t now_ms,

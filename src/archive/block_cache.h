@@ -53,6 +53,8 @@ class BlockCache {
   void NoteReader(ChainId chain, int64_t now_ms);
   // The size for the next download.
   size_t block_bytes() const;
+  // The number of small objects that the next block may combine.
+  size_t block_objects() const;
 
   // Room for a block that a reader waits for. As base::MemoryPool::Take.
   Room Reserve(size_t bytes, int64_t now_ms, base::MemoryPool::Granted granted);
@@ -86,6 +88,7 @@ class BlockCache {
   void Unpin(Kept& kept, Returned& returned) CAIRN_REQUIRES(mutex_);
   Blocks::iterator Remove(Blocks::iterator one, Returned& returned) CAIRN_REQUIRES(mutex_);
   void Evict();
+  size_t active_readers() const;
 
   const std::shared_ptr<base::MemoryPool> pinned_;  // and running downloads; shared with them
   mutable base::Mutex mutex_;

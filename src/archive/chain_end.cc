@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "archive/folder_page.h"
 #include "archive/object_names.h"
 #include "base/strings.h"
-#include "env/list_all.h"
 
 namespace cairn::archive {
 namespace {
@@ -31,7 +31,7 @@ void Decode(const env::ObjectInfo& object, std::string_view tail, TailDone& done
 }
 
 void ReadTailOnce(env::ObjectStore& store, const env::ObjectInfo& object, TailDone done) {
-  store.Get(object.name, LastBytes(object, kFirstReadBytes),
+  store.Get(object.name, LikelyTailRange(object),
             [&store, object, done = std::move(done)](absl::StatusOr<std::string> bytes) mutable {
               if (!bytes.ok()) return done(bytes.status());
               const std::string_view read = *bytes;
@@ -52,6 +52,10 @@ void ReadTailOnce(env::ObjectStore& store, const env::ObjectInfo& object, TailDo
 
 }  // namespace
 
+env::ByteRange LikelyTailRange(const env::ObjectInfo& object) {
+  return LastBytes(object, kFirstReadBytes);
+}
+
 // What is damaged is read twice: it may have been on the way.
 void ReadTail(env::ObjectStore& store, const env::ObjectInfo& object, TailDone done) {
   ReadTailOnce(store, object,
@@ -63,18 +67,13 @@ void ReadTail(env::ObjectStore& store, const env::ObjectInfo& object, TailDone d
 
 void FindLastInfo(env::ObjectStore& store, const std::string& folder, Offset hint,
                   LastInfoDone done) {
-  const auto last = std::make_shared<std::optional<env::ObjectInfo>>();
-  env::ListAll(
-      store, folder, hint == Offset(0) ? "" : ObjectName(folder, hint - 1),
-      [folder, last](const env::ObjectInfo& object) {
-        if (ParseObjectName(folder, object.name)) *last = object;
-        return true;
-      },
-      [&store, folder, hint, last, then = std::move(done)](const absl::Status& listed) mutable {
-        if (!listed.ok()) return then(listed);
-        if (*last || hint == Offset(0)) return then(std::move(*last));
-        FindLastInfo(store, folder, Offset(0), std::move(then));
-      });
+  FindPage(store, folder, PageTarget::Last(hint),
+           [folder, then = std::move(done)](const absl::StatusOr<FolderPage>& page) mutable {
+             if (!page.ok()) return then(page.status());
+             if (page->objects.empty()) return then(std::nullopt);
+             const NumberedObject& last = page->objects.back();
+             then(env::ObjectInfo{ObjectName(folder, last.first), last.size_bytes});
+           });
 }
 
 void FindLastObject(env::ObjectStore& store, const std::string& folder, Offset hint,

@@ -12,6 +12,9 @@
 
 namespace cairn::archive {
 
+// The last bytes of an object, which contain its tail unless the partition has many producers.
+env::ByteRange LikelyTailRange(const env::ObjectInfo& object);
+
 // Reads the end of one object: in one request, unless there are many producers. `done` runs on the
 // store's executor; `store` outlives that. Errors: of the store; DATA_LOSS and UNIMPLEMENTED, with
 // the object's name.

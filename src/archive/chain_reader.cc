@@ -3,11 +3,10 @@
 #include <algorithm>
 #include <limits>
 
+#include "archive/block_loader.h"
 #include "archive/object_names.h"
-#include "archive/opened_object.h"
 #include "archive/time_search.h"
 #include "base/error_info.h"
-#include "base/status_macros.h"
 #include "base/strings.h"
 #include "log/record_time.h"
 
@@ -15,12 +14,9 @@ namespace cairn::archive {
 namespace {
 
 constexpr int kBlocksAhead = 2;
-// Ends of objects that are remembered: some 10 KB each.
-constexpr size_t kMaxOpened = 64;
 // A failure is told to all who ask within this time.
 constexpr int64_t kFailureMs = 1'000;
 constexpr int64_t kTimeMs = 10'000;
-constexpr int64_t kExpirePinsNs = 1'000'000'000;
 constexpr int64_t kCheckAgainNs = 100'000'000;
 
 // Offsets are below 2^63: a log ends long before.
@@ -58,7 +54,8 @@ void CopyOutOfBlock(ChainReader::Batches& batches) {
 ChainReader::ChainReader(Dependencies dependencies, std::string folder)
     : dependencies_(std::move(dependencies)),
       folder_(std::move(folder)),
-      id_(dependencies_.cache->NewChain()) {}
+      id_(dependencies_.cache->NewChain()),
+      loader_(std::make_unique<BlockLoader>(*this)) {}
 
 ChainReader::~ChainReader() { dependencies_.cache->Drop(id_); }
 
@@ -270,7 +267,7 @@ void ChainReader::Work() {
   for (const auto& [question, need] : open) {
     const auto& [kind, place] = question;
     if (kind == Kind::kStart) AskForRange(OffsetOf(place));
-    if (kind == Kind::kRecords) AskForRecords(OffsetOf(place), need);
+    if (kind == Kind::kRecords) loader_->Load(OffsetOf(place), need);
     if (kind == Kind::kTime) AskForTime(place);
   }
 }
@@ -281,16 +278,16 @@ void ChainReader::Say(const Question& question, absl::StatusOr<Offset> answer, i
 }
 
 void ChainReader::AskForRange(Offset disk_start) {
-  if (!Begin("range")) return;
+  if (std::exchange(is_finding_range_, true)) return;
   const auto fail = [](ChainReader& self, const absl::Status& why) {
-    self.End("range");
+    self.is_finding_range_ = false;
     self.Say({Kind::kStart, 0}, Unreachable(why), kFailureMs);
     self.Work();
   };
   const auto may = dependencies_.check_store();
   if (!may) {
     dependencies_.loop->PostAfter(kCheckAgainNs, [self = shared_from_this()] {
-      self->End("range");
+      self->is_finding_range_ = false;
       self->Work();
     });
     return;
@@ -298,228 +295,63 @@ void ChainReader::AskForRange(Offset disk_start) {
   if (!may->ok()) return fail(*this, *may);
   FindFirst([self = shared_from_this(), disk_start, fail](const absl::StatusOr<Offset>& first) {
     if (!first.ok()) return fail(*self, first.status());
-    FindLastObject(*self->dependencies_.store, self->folder_, disk_start,
-                   [self, disk_start, first = *first,
-                    fail](const absl::StatusOr<std::optional<LastObject>>& last) {
-                     if (!last.ok()) return fail(*self, last.status());
-                     const ChainEnd end = *last ? (*last)->tail.summary.end : ChainEnd{};
-                     self->End("range");
-                     self->Learn(std::max(first, end.log_start), end.offset, disk_start);
-                     self->Work();
-                   });
+    FindLastObject(
+        *self->dependencies_.store, self->folder_, disk_start,
+        [self, disk_start, first = *first,
+         fail](const absl::StatusOr<std::optional<LastObject>>& last) {
+          if (!last.ok()) return fail(*self, last.status());
+          const ChainEnd end = *last ? (*last)->tail.summary.end : ChainEnd{};
+          self->is_finding_range_ = false;
+          const Offset start = std::max({first, end.log_start, self->loader_->expired_before()});
+          self->SetRange(Range{start, end.offset, disk_start});
+          self->Work();
+        });
   });
 }
 
 void ChainReader::FindFirst(absl::AnyInvocable<void(absl::StatusOr<Offset>)> done) {
   if (IsRestoredFolder(folder_)) {
     // What it is linked with may begin later by now, or be gone.
-    return ListChain(*dependencies_.store, folder_,
-                     [done = std::move(done)](const absl::StatusOr<ListedChain>& chain) mutable {
-                       if (!chain.ok()) return done(chain.status());
-                       done(chain->objects.empty() ? Offset() : chain->objects.front().first);
-                     });
+    return ListChainPage(
+        *dependencies_.store, folder_, PageTarget::At(Offset()),
+        [done = std::move(done)](const absl::StatusOr<ListedChain>& chain) mutable {
+          if (!chain.ok()) return done(chain.status());
+          done(chain->objects.empty() ? Offset() : chain->objects.front().first);
+        });
   }
-  dependencies_.store->List(
-      folder_, "", 1,
-      [folder = folder_,
-       done = std::move(done)](const absl::StatusOr<std::vector<env::ObjectInfo>>& listed) mutable {
-        if (!listed.ok()) return done(listed.status());
-        const auto first =
-            listed->empty() ? std::nullopt : ParseObjectName(folder, listed->front().name);
-        done(first.value_or(Offset()));
-      });
+  ListPage(*dependencies_.store, folder_, Offset(), 1,
+           [then = std::move(done)](const absl::StatusOr<FolderPage>& page) mutable {
+             if (!page.ok()) return then(page.status());
+             then(page->objects.empty() ? Offset() : page->objects.front().first);
+           });
 }
 
-void ChainReader::Learn(Offset start, Offset end, Offset asked_for) {
+void ChainReader::SetRange(std::optional<Range> range) {
   const base::MutexLock lock(mutex_);
-  range_ = Range{.start = start, .end = end, .asked_for = asked_for};
+  range_ = range;
+}
+
+void ChainReader::CancelPrefetch(Offset from) {
+  const base::MutexLock lock(mutex_);
+  wanted_.erase({Kind::kRecords, Place(from)});
 }
 
 void ChainReader::AskForTime(int64_t timestamp_ms) {
   // One after the other: clients choose the times, and each takes several requests.
-  if (!Begin("time")) return;
-  SearchTime(*dependencies_.store, folder_, shared_from_this(), timestamp_ms,
+  if (std::exchange(is_searching_time_, true)) return;
+  Offset end_hint;
+  {
+    const base::MutexLock lock(mutex_);
+    if (range_) end_hint = range_->end;
+  }
+  SearchTime(*dependencies_.store, folder_, shared_from_this(), end_hint, timestamp_ms,
              [self = shared_from_this(), timestamp_ms](const absl::StatusOr<Offset>& found) {
-               self->End("time");
+               self->is_searching_time_ = false;
                self->Say({Kind::kTime, timestamp_ms},
                          found.ok() ? found : Unreachable(found.status()),
                          found.ok() ? kTimeMs : kFailureMs);
                self->Work();
              });
-}
-
-const ListedChain::Object* ChainReader::Holding(Offset from) const {
-  const auto& objects = chain_.objects;
-  const auto behind = std::ranges::upper_bound(objects, from, {}, &ListedChain::Object::first);
-  return behind == objects.begin() ? nullptr : &*(behind - 1);
-}
-
-void ChainReader::AskForRecords(Offset from, Need need) {
-  if (!listed_) return ListNames();
-  const ListedChain::Object* const object = Holding(from);
-  if (object == nullptr) {
-    // Retention was faster. Whoever asks again is told where the log begins now.
-    Forget();
-    return Fail(from, from + 1, absl::UnavailableError("the start of the archive has advanced"));
-  }
-  const auto opened = opened_.find(object->first);
-  if (opened == opened_.end()) return OpenObject(*object);
-  const Offset end = opened->second->limit;
-  if (from < end && opened->second->summary.has_entries())
-    return ReadBlock(opened->second, from, need);
-  if (from < end) {
-    Forget();
-    return Fail(from, from + 1,
-                absl::DataLossError(base::StrCat(opened->second->name,
-                                                 ": retention removed the records before they were "
-                                                 "archived")));
-  }
-  if (object != &chain_.objects.back()) {
-    // The names may be of long ago, and retention have removed what was here.
-    if (std::exchange(missing_, from) != from) {
-      Forget();
-      return ListNames();
-    }
-    missing_.reset();
-    return Fail(from, from + 1,
-                absl::DataLossError(base::StrCat(ObjectName(chain_.PartOf(*object).folder, end),
-                                                 " is missing from the archive")));
-  }
-  if (std::exchange(beyond_, from) != from) {
-    listed_ = false;
-    return ListNames();
-  }
-  beyond_.reset();
-  Fail(from, from + 1,
-       absl::UnavailableError(base::StrCat("the archive currently ends at offset ", end.value())));
-}
-
-void ChainReader::ListNames() {
-  if (!Begin("names")) return;
-  if (!chain_.objects.empty()) return ListNewNames();
-  ListChain(*dependencies_.store, folder_,
-            [self = shared_from_this()](absl::StatusOr<ListedChain> chain) {
-              const absl::Status listed = chain.status();
-              if (listed.ok()) self->chain_ = *std::move(chain);
-              self->TakeNames(listed);
-            });
-}
-
-void ChainReader::ListNewNames() {
-  dependencies_.store->List(
-      folder_, ObjectName(folder_, chain_.objects.back().first), env::kMaxListedObjects,
-      [self = shared_from_this()](const absl::StatusOr<std::vector<env::ObjectInfo>>& listed) {
-        if (!listed.ok()) return self->TakeNames(listed.status());
-        for (const env::ObjectInfo& object : *listed) {
-          if (const auto first = ParseObjectName(self->folder_, object.name)) {
-            self->chain_.objects.push_back({.first = *first, .size_bytes = object.size_bytes});
-          }
-        }
-        if (listed->size() >= env::kMaxListedObjects) return self->ListNewNames();
-        self->TakeNames(absl::OkStatus());
-      });
-}
-
-void ChainReader::TakeNames(const absl::Status& status) {
-  End("names");
-  if (status.ok()) {
-    listed_ = true;
-  } else {
-    Fail(Offset(), ListedChain::kNoEnd, status);
-  }
-  Work();
-}
-
-void ChainReader::OpenObject(const ListedChain::Object& object) {
-  const env::ObjectInfo info = chain_.InfoOf(object);
-  if (!Begin(info.name)) return;
-  const Offset first = object.first;
-  const Offset next =
-      &object == &chain_.objects.back() ? ListedChain::kNoEnd : (&object + 1)->first;
-  ReadTail(*dependencies_.store, info,
-           [self = shared_from_this(), info, first, next,
-            chain_end = chain_.PartOf(object).end](const absl::StatusOr<ObjectTail>& tail) {
-             self->End(info.name);
-             if (absl::IsNotFound(tail.status())) {
-               self->Forget();
-             } else if (!tail.ok()) {
-               self->Fail(first, next, tail.status());
-             } else {
-               if (self->opened_.size() >= kMaxOpened) self->opened_.erase(self->opened_.begin());
-               self->opened_[first] = std::make_shared<const Opened>(info.name, *tail, chain_end);
-             }
-             self->Work();
-           });
-}
-
-BlockCache::Room ChainReader::TakeRoom(Offset from, size_t bytes, Need need) {
-  BlockCache& cache = *dependencies_.cache;
-  if (need == Need::kWanted) {
-    BlockCache::Room room = cache.ReserveSpare(bytes, NowMs());
-    const base::MutexLock lock(mutex_);
-    if (room.empty()) wanted_.erase({Kind::kRecords, Place(from)});
-    return room;
-  }
-  if (!granted_.empty() || awaits_room_) return std::exchange(granted_, BlockCache::Room());
-  BlockCache::Room room =
-      cache.Reserve(bytes, NowMs(), [weak = weak_from_this()](BlockCache::Room later) {
-        const auto reader = weak.lock();
-        if (reader == nullptr || reader->is_stopped()) return;
-        reader->dependencies_.loop->Post([reader, granted = std::move(later)]() mutable {
-          reader->awaits_room_ = false;
-          reader->granted_ = std::move(granted);
-          reader->dependencies_.cache->Expire(reader->NowMs());
-          reader->Work();
-          reader->granted_.Release();  // if its readers have left
-        });
-      });
-  awaits_room_ = room.empty();
-  ExpirePinsWhileWaiting();
-  return room;
-}
-
-void ChainReader::ExpirePinsWhileWaiting() {
-  if (!awaits_room_ || is_stopped() || std::exchange(expires_pins_, true)) return;
-  dependencies_.loop->PostAfter(kExpirePinsNs, [weak = weak_from_this()] {
-    const auto self = weak.lock();
-    if (self == nullptr || self->is_stopped()) return;
-    self->expires_pins_ = false;
-    self->dependencies_.cache->Expire(self->NowMs());
-    self->ExpirePinsWhileWaiting();
-  });
-}
-
-void ChainReader::ReadBlock(const std::shared_ptr<const Opened>& object, Offset from, Need need) {
-  if (const auto next = loading_.upper_bound(from);
-      next != loading_.begin() && from < std::prev(next)->second) {
-    return;
-  }
-  const Opened::Span span = object->SpanOf(from, dependencies_.cache->block_bytes());
-  BlockCache::Room reserved = TakeRoom(from, span.range.size_bytes, need);
-  if (reserved.empty()) return;
-  loading_[span.first] = span.end;
-  dependencies_.store->Get(
-      object->name, span.range,
-      [self = shared_from_this(), object, span,
-       room = std::move(reserved)](absl::StatusOr<std::string> bytes) mutable {
-        self->loading_.erase(span.first);
-        if (absl::IsNotFound(bytes.status())) {
-          self->Forget();
-          return self->Work();
-        }
-        const Offset first = span.first;
-        auto parsed = bytes.ok() ? object->Parse(span, *std::move(bytes)) : bytes.status();
-        if (parsed.ok()) {
-          self->read_again_.erase(first);
-          self->dependencies_.cache->Add(self->id_, *std::move(parsed), std::move(room),
-                                         self->NowMs());
-        } else if (!absl::IsDataLoss(parsed.status()) || !self->read_again_.insert(first).second) {
-          // What is damaged is read twice: it may have been on the way.
-          self->read_again_.erase(first);
-          self->Fail(first, span.end, parsed.status());
-        }
-        self->Work();
-      });
 }
 
 void ChainReader::Fail(Offset first, Offset end, const absl::Status& status) {
@@ -535,12 +367,10 @@ void ChainReader::Fail(Offset first, Offset end, const absl::Status& status) {
   for (const Question& question : wanted_) tell(question);
 }
 
-void ChainReader::Forget() {
-  listed_ = false;
-  chain_ = {};
-  opened_.clear();
-  const base::MutexLock lock(mutex_);
-  range_.reset();
+;
+opened_.clear();
+const base::MutexLock lock(mutex_);
+range_.reset();
 }
 
 }  // namespace cairn::archive

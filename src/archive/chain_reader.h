@@ -91,7 +91,13 @@ class ChainReader : public std::enable_shared_from_this<ChainReader> {
     absl::StatusOr<Offset> answer;
     int64_t until_ms;
   };
-  struct Opened;  // an object whose end was read
+  // The archived offsets, and the start of the local log when they were requested.
+  struct Range {
+    Offset start;
+    Offset end;
+    Offset asked_for;
+  };
+  class BlockLoader;
 
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
   WaitId Await(Question question, Ready ready);
@@ -107,46 +113,23 @@ class ChainReader : public std::enable_shared_from_this<ChainReader> {
   // ---- on the loop ----
   void Work();
   void AskForRange(Offset disk_start);
-  void AskForRecords(Offset from, Need need);
   void AskForTime(int64_t timestamp_ms);
   // Where the first object is; 0: there is none.
   void FindFirst(absl::AnyInvocable<void(absl::StatusOr<Offset>)> done);
-  void Learn(Offset start, Offset end, Offset asked_for);
-  void ListNames();
-  void ListNewNames();
-  void TakeNames(const absl::Status& status);
-  void OpenObject(const ListedChain::Object& object);
-  void ReadBlock(const std::shared_ptr<const Opened>& object, Offset from, Need need);
-  // Empty: the block is not read now.
-  BlockCache::Room TakeRoom(Offset from, size_t bytes, Need need);
-  void ExpirePinsWhileWaiting();
-  // The object that holds the offset, or the last one; null when all begin behind it.
-  const ListedChain::Object* Holding(Offset from) const;
-  // One request at a time about each thing. False: there is one.
-  bool Begin(const std::string& what) { return under_way_.insert(what).second; }
-  void End(const std::string& what) { under_way_.erase(what); }
+  void SetRange(std::optional<Range> range);
+  void CancelPrefetch(Offset from);
   void Say(const Question& question, absl::StatusOr<Offset> answer, int64_t for_ms);
   // Tells why to all who wait for records in [first, end).
   void Fail(Offset first, Offset end, const absl::Status& status);
-  // The store has no longer what it had: all is asked anew.
-  void Forget();
 
   const Dependencies dependencies_;
   const std::string folder_;
   const BlockCache::ChainId id_;
 
   // On the loop.
-  bool listed_ = false;
-  ListedChain chain_;
-  std::optional<Offset> missing_;  // looked for in vain between two names
-  std::optional<Offset> beyond_;   // looked for in vain behind the last name
-  std::map<Offset, std::shared_ptr<const Opened>> opened_;  // shared with requests; a few
-  std::set<std::string> under_way_;
-  std::map<Offset, Offset> loading_;  // the first and end offsets of running downloads
-  bool awaits_room_ = false;
-  bool expires_pins_ = false;    // a timer runs
-  BlockCache::Room granted_;     // for the next block that is awaited
-  std::set<Offset> read_again_;  // blocks that were damaged when they were read first
+  const std::unique_ptr<BlockLoader> loader_;
+  bool is_finding_range_ = false;
+  bool is_searching_time_ = false;
 
   mutable base::Mutex mutex_;
   bool stopped_ CAIRN_GUARDED_BY(mutex_) = false;
@@ -154,12 +137,6 @@ class ChainReader : public std::enable_shared_from_this<ChainReader> {
   std::map<WaitId, Wait> waits_ CAIRN_GUARDED_BY(mutex_);
   std::set<Question> wanted_ CAIRN_GUARDED_BY(mutex_);  // nobody waits for the answer
   std::map<Question, Answer> answers_ CAIRN_GUARDED_BY(mutex_);
-  // What the chain has, and up to where the log on disk had to begin when that was asked.
-  struct Range {
-    Offset start;
-    Offset end;
-    Offset asked_for;
-  };
   std::optional<Range> range_ CAIRN_GUARDED_BY(mutex_);
 };
 

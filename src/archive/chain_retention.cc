@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "archive/chain_end.h"
+#include "archive/concurrent_requests.h"
+#include "archive/folder_page.h"
 #include "archive/listed_chain.h"
 #include "archive/object_names.h"
 #include "archive/tree_owner.h"
@@ -26,6 +28,11 @@ constexpr int64_t kLookForLossMs = 86'400'000;
 constexpr int64_t kLookForLostMs = 600'000;
 // How often it is noted at most what was deleted. Some programs delete twice a minute.
 constexpr int64_t kNoteEveryMs = 60'000;
+// Usually one object expires at a time. While deletions follow each other within kBacklogMs, their
+// batches grow.
+constexpr int64_t kBacklogMs = 10'000;
+constexpr size_t kBatchGrowth = 8;
+constexpr size_t kMaxDeletionBatch = 20 * kConcurrentRequests;
 
 std::string FolderOf(const std::string& object) { return object.substr(0, object.rfind('/') + 1); }
 
@@ -42,19 +49,24 @@ bool ChainRetention::IsDue(const log::RetentionPolicy& policy, const Behind& beh
   if (policy.ms < 0 && policy.bytes < 0 && !is_deleted) return false;
   if (NowMs() >= heir_ms_) return true;
   if (oldest_->is_last) return *behind.chain_end > oldest.end.offset;
+  return IsExpired(oldest, policy, behind);
+}
+
+bool ChainRetention::IsExpired(const ObjectSummary& object, const log::RetentionPolicy& policy,
+                               const Behind& behind) const {
   const std::optional<int64_t> now_ms = dependencies_.clock->ExpiryMs();
   if (!now_ms) return false;
-  const int64_t age_ms = *now_ms - oldest.written_ms;
+  const int64_t age_ms = *now_ms - object.written_ms;
   if (age_ms < dependencies_.least_age_ms && age_ms > -kMostAheadMs) return false;
-  if (oldest.is_skip() || is_deleted) return true;
+  if (object.is_skip() || object.end.offset <= policy.deleted_before) return true;
   // Records without timestamps expire by the time at which they were archived.
-  const bool lacks_timestamps = oldest.max_timestamp_ms.value_or(0) < 0;
-  const auto newest_ms = lacks_timestamps ? oldest.written_ms : oldest.max_timestamp_ms;
+  const bool lacks_timestamps = object.max_timestamp_ms.value_or(0) < 0;
+  const auto newest_ms = lacks_timestamps ? object.written_ms : object.max_timestamp_ms;
   if (policy.ms >= 0 && newest_ms < *now_ms - policy.ms) return true;
   // The sizes are those since the chain began. Objects of an older program do not have them.
-  if (policy.bytes < 0 || oldest.end.bytes == 0) return false;
-  const uint64_t rest = behind.chain_bytes - oldest.end.bytes + behind.waiting_bytes;
-  return behind.chain_bytes >= oldest.end.bytes && rest >= static_cast<uint64_t>(policy.bytes);
+  if (policy.bytes < 0 || object.end.bytes == 0) return false;
+  const uint64_t rest = behind.chain_bytes - object.end.bytes + behind.waiting_bytes;
+  return behind.chain_bytes >= object.end.bytes && rest >= static_cast<uint64_t>(policy.bytes);
 }
 
 std::optional<ChainRetention::Kept> ChainRetention::kept(const Behind& behind) const {
@@ -80,10 +92,10 @@ void ChainRetention::Work(const log::RetentionPolicy& policy, const Behind& behi
   const bool looks = !oldest_ || removed_oldest_ || oldest_->is_last ||
                      NowMs() >= std::min(next_look_ms_, heir_ms_);
   if (looks) return Look();
-  if (!oldest_->summary.is_link()) return Remove(policy);
+  if (!oldest_->summary.is_link()) return ListCandidates(policy, behind);
   // Without the link, objects that were inherited since the last check would never be removed.
   CheckInheritance(*oldest_, [self = shared_from_this(), policy](bool inherits) {
-    inherits ? self->Look() : self->Remove(policy);
+    inherits ? self->Look() : self->Remove(policy, self->OldestOnly());
   });
 }
 
@@ -109,6 +121,7 @@ void ChainRetention::NoteDeletion(Offset start) {
 
 void ChainRetention::Look() {
   links_ = 0;
+  link_end_ = ListedChain::kNoEnd;
   dependencies_.store->List(
       folder_, "", 2,
       [self = shared_from_this()](const absl::StatusOr<std::vector<env::ObjectInfo>>& listed) {
@@ -183,6 +196,7 @@ void ChainRetention::Follow(const Oldest& link) {
     return Finish(
         absl::DataLossError(base::StrCat(link.object.name, ": too many links to follow")));
   }
+  link_end_ = std::min(link_end_, link.summary.end.offset);
   CheckInheritance(link, [self = shared_from_this(), link](bool inherits) {
     inherits ? self->LookAtOrigin(link) : self->Take(link);
   });
@@ -223,27 +237,85 @@ void ChainRetention::LookAtOrigin(const Oldest& link) {
       });
 }
 
-void ChainRetention::Remove(const log::RetentionPolicy& policy) {
-  dependencies_.confirm(policy, [self = shared_from_this()](const absl::Status& confirmed) {
-    if (!confirmed.ok()) return self->Finish(confirmed);
-    // That of another cluster's chain, when this one has inherited it.
-    const std::string folder = FolderOf(self->oldest_->object.name);
-    const Offset end = self->oldest_->summary.end.offset;
-    if (folder == self->folder_ && self->noted_ && end <= *self->noted_) {
-      return self->RemoveNow(folder, end);
-    }
-    NoteStart(*self->dependencies_.store, folder, end,
-              [self, folder, end](const absl::Status& noted) {
-                noted.ok() ? self->RemoveNow(folder, end) : self->FailToRemove(noted);
-              });
-  });
+void ChainRetention::ListCandidates(const log::RetentionPolicy& policy, const Behind& behind) {
+  const bool has_backlog = last_batch_ > 0 && NowMs() - last_batch_ms_ < kBacklogMs;
+  if (!has_backlog || !behind.tolerates_gaps) return Remove(policy, OldestOnly());
+  const std::string folder = FolderOf(oldest_->object.name);
+  ListPage(
+      *dependencies_.store, folder, oldest_->summary.end.offset,
+      std::min(last_batch_ * kBatchGrowth, kMaxDeletionBatch),
+      [self = shared_from_this(), folder, policy, behind](const absl::StatusOr<FolderPage>& page) {
+        if (!page.ok()) return self->Finish(page.status());
+        std::vector<env::ObjectInfo> candidates;
+        // The last listed object may be the chain's last, which must stay.
+        for (size_t i = 0; i + 1 < page->objects.size(); ++i) {
+          const NumberedObject& object = page->objects[i];
+          if (object.first >= self->link_end_) break;
+          candidates.push_back({ObjectName(folder, object.first), object.size_bytes});
+        }
+        self->SelectExpired(candidates, policy, behind);
+      });
 }
 
-void ChainRetention::RemoveNow(const std::string& folder, Offset end) {
-  dependencies_.store->Delete(
-      oldest_->object.name, [self = shared_from_this(), folder, end](const absl::Status& status) {
+// The batch ends before the first object that is unreadable, has not expired, or follows a gap.
+void ChainRetention::SelectExpired(const std::vector<env::ObjectInfo>& candidates,
+                                   const log::RetentionPolicy& policy, const Behind& behind) {
+  const auto self = shared_from_this();
+  const auto summaries =
+      std::make_shared<std::vector<std::optional<ObjectSummary>>>(candidates.size());
+  const auto examine = [self, summaries, candidates, policy, behind](size_t i, RequestDone done) {
+    ReadTail(*self->dependencies_.store, candidates[i],
+             [self, summaries, policy, behind, i,
+              then = std::move(done)](const absl::StatusOr<ObjectTail>& tail) mutable {
+               if (!tail.ok()) return then(tail.status());
+               if (!self->IsExpired(tail->summary, policy, behind))
+                 return then(absl::CancelledError());
+               (*summaries)[i] = tail->summary;
+               then(absl::OkStatus());
+             });
+  };
+  RequestEach(candidates.size(), examine,
+              [self, summaries, candidates, policy](const absl::Status& /*reason*/) {
+                Expired expired = self->OldestOnly();
+                for (size_t i = 0; i < candidates.size(); ++i) {
+                  const std::optional<ObjectSummary>& summary = (*summaries)[i];
+                  if (!summary || summary->first_offset != expired.end) break;
+                  expired.names.push_back(candidates[i].name);
+                  expired.end = summary->end.offset;
+                }
+                self->Remove(policy, expired);
+              });
+}
+
+void ChainRetention::Remove(const log::RetentionPolicy& policy, const Expired& expired) {
+  dependencies_.confirm(
+      policy, [self = shared_from_this(), expired](const absl::Status& confirmed) {
+        if (!confirmed.ok()) return self->Finish(confirmed);
+        // That of another cluster's chain, when this one has inherited it.
+        const std::string folder = FolderOf(self->oldest_->object.name);
+        const Offset end = expired.end;
+        if (folder == self->folder_ && self->noted_ && end <= *self->noted_) {
+          return self->RemoveNow(folder, expired);
+        }
+        NoteStart(*self->dependencies_.store, folder, end,
+                  [self, folder, expired](const absl::Status& noted) {
+                    noted.ok() ? self->RemoveNow(folder, expired) : self->FailToRemove(noted);
+                  });
+      });
+}
+
+void ChainRetention::RemoveNow(const std::string& folder, const Expired& expired) {
+  const size_t count = expired.names.size();
+  RequestEach(
+      count,
+      [store = dependencies_.store, names = expired.names](size_t i, RequestDone done) {
+        store->Delete(names[i], std::move(done));
+      },
+      [self = shared_from_this(), folder, count, end = expired.end](const absl::Status& status) {
         if (!status.ok()) return self->FailToRemove(status);
-        ++self->removed_;
+        self->removed_ += count;
+        self->last_batch_ = count;
+        self->last_batch_ms_ = self->NowMs();
         self->removal_ = absl::OkStatus();
         self->removed_oldest_ = true;
         const bool own = folder == self->folder_;

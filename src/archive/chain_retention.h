@@ -19,6 +19,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -52,6 +53,8 @@ class ChainRetention : public std::enable_shared_from_this<ChainRetention> {
     std::optional<Offset> chain_end;  // absent: not known yet
     uint64_t chain_bytes = 0;         // as of ChainEnd
     uint64_t waiting_bytes = 0;       // not archived yet
+    // False while the cluster has a node that would report a gap before the start marker as a loss.
+    bool tolerates_gaps = true;
   };
   ChainRetention(Dependencies dependencies, std::string folder)
       : dependencies_(std::move(dependencies)), folder_(std::move(folder)) {}
@@ -107,8 +110,19 @@ class ChainRetention : public std::enable_shared_from_this<ChainRetention> {
   void CheckInheritance(const Oldest& link, absl::AnyInvocable<void(bool)> next);
   void LookAtOrigin(const Oldest& link);
   void Take(Oldest oldest);
-  void Remove(const log::RetentionPolicy& policy);
-  void RemoveNow(const std::string& folder, Offset end);
+  bool IsExpired(const ObjectSummary& object, const log::RetentionPolicy& policy,
+                 const Behind& behind) const;
+  // The oldest object, and the expired objects that directly follow it.
+  struct Expired {
+    std::vector<std::string> names;
+    Offset end;
+  };
+  Expired OldestOnly() const { return {{oldest_->object.name}, oldest_->summary.end.offset}; }
+  void ListCandidates(const log::RetentionPolicy& policy, const Behind& behind);
+  void SelectExpired(const std::vector<env::ObjectInfo>& candidates,
+                     const log::RetentionPolicy& policy, const Behind& behind);
+  void Remove(const log::RetentionPolicy& policy, const Expired& expired);
+  void RemoveNow(const std::string& folder, const Expired& expired);
   void FailToRemove(const absl::Status& status);
   void Finish(const absl::Status& status);
 
@@ -121,6 +135,9 @@ class ChainRetention : public std::enable_shared_from_this<ChainRetention> {
   int64_t next_note_ms_ = 0;  // of what was deleted
   int64_t heir_ms_ = 0;       // when to look whether the chain has inherited what it links
   int links_ = 0;             // that were followed since Look
+  Offset link_end_;           // the lowest end of those links
+  size_t last_batch_ = 0;     // objects in the last deletion
+  int64_t last_batch_ms_ = 0;
   bool busy_ = false;
   uint64_t removed_ = 0;
   absl::Status removal_;

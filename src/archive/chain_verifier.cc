@@ -37,8 +37,11 @@ void ChainVerifier::Take(const env::ObjectInfo& object, const absl::StatusOr<Obj
   }
   VerifiedChain& chain = chains_.back();
   const bool continues = !unread_ && *first == end_.offset;
-  // Behind an object that cannot be read the next one may begin anywhere.
-  if (unread_) {
+  // An unfinished deletion leaves gaps before the start marker.
+  const bool follows_expired =
+      *first > end_.offset && *first <= LatestStart(place->folder).value_or(Offset());
+  // The end of an unreadable object is unknown.
+  if (unread_ || follows_expired) {
     end_.offset = *first;
   } else if (*first > end_.offset) {
     Find(object.name, base::StrCat("records from offset ", end_.offset.value(), " on are missing"));

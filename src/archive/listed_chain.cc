@@ -7,29 +7,27 @@
 #include "archive/chain_end.h"
 #include "archive/object_names.h"
 #include "base/strings.h"
-#include "env/list_all.h"
 
 namespace cairn::archive {
 namespace {
 
 class Listing : public std::enable_shared_from_this<Listing> {
  public:
-  Listing(env::ObjectStore& store, std::string folder, int links, ListedChainDone done)
-      : store_(store), links_(links), done_(std::move(done)) {
+  Listing(env::ObjectStore& store, std::string folder, std::optional<PageTarget> target, int links,
+          ListedChainDone done)
+      : store_(store), target_(target), links_(links), done_(std::move(done)) {
     chain_.parts.push_back({.folder = std::move(folder)});
   }
 
   void List() {
-    env::ListAll(
-        store_, folder(), "",
-        [this](const env::ObjectInfo& object) {
-          const auto first = ParseObjectName(folder(), object.name);
-          if (first) chain_.objects.push_back({.first = *first, .size_bytes = object.size_bytes});
-          return true;
-        },
-        [self = shared_from_this()](const absl::Status& listed) {
-          listed.ok() ? self->LookForLink() : self->done_(listed);
-        });
+    auto on_page = [self = shared_from_this()](absl::StatusOr<FolderPage> page) {
+      if (!page.ok()) return self->done_(page.status());
+      self->chain_.objects = std::move(page->objects);
+      self->chain_.has_more = page->is_full;
+      self->LookForLink();
+    };
+    if (target_) return FindPage(store_, folder(), *target_, std::move(on_page));
+    ListPage(store_, folder(), Offset(), SIZE_MAX, std::move(on_page));
   }
 
  private:
@@ -37,6 +35,8 @@ class Listing : public std::enable_shared_from_this<Listing> {
 
   void LookForLink() {
     if (chain_.objects.empty() || !IsRestoredFolder(folder())) return done_(std::move(chain_));
+    if (target_ && chain_.objects.size() > 1 && chain_.objects[1].first <= target_->offset)
+      return LeaveOutFirst();
     const env::ObjectInfo first = chain_.InfoOf(chain_.objects.front());
     ReadTail(store_, first,
              [self = shared_from_this(), first](const absl::StatusOr<ObjectTail>& tail) {
@@ -47,7 +47,7 @@ class Listing : public std::enable_shared_from_this<Listing> {
              });
   }
 
-  // Retention has removed it meanwhile. Only the first can be a link.
+  // Only the first object can be a link. It is not needed, or retention has just deleted it.
   void LeaveOutFirst() {
     chain_.objects.erase(chain_.objects.begin());
     done_(std::move(chain_));
@@ -57,8 +57,13 @@ class Listing : public std::enable_shared_from_this<Listing> {
     if (links_ >= kMaxLinks) {
       return done_(absl::DataLossError(base::StrCat(link.name, ": too many links to follow")));
     }
+    std::optional<PageTarget> target = target_;
+    if (target && target->offset < summary.first_offset)
+      target = PageTarget::At(summary.first_offset);
+    if (target && target->offset >= summary.end.offset)
+      target = PageTarget::At(summary.end.offset - 1);
     const auto listing = std::make_shared<Listing>(
-        store_, summary.origin, links_ + 1,
+        store_, summary.origin, target, links_ + 1,
         [self = shared_from_this(), link, summary](absl::StatusOr<ListedChain> origin) {
           if (!origin.ok()) return self->done_(origin.status());
           self->Join(link, summary, *std::move(origin));
@@ -83,13 +88,19 @@ class Listing : public std::enable_shared_from_this<Listing> {
       object.part += parts_before;
       objects.push_back(object);
     }
-    objects.insert(objects.end(), chain_.objects.begin() + 1, chain_.objects.end());
+    if (origin.has_more && !origin.objects.empty() &&
+        origin.objects.back().first < summary.end.offset) {
+      chain_.has_more = true;
+    } else {
+      objects.insert(objects.end(), chain_.objects.begin() + 1, chain_.objects.end());
+    }
     chain_.objects = std::move(objects);
     done_(std::move(chain_));
   }
 
   env::ObjectStore& store_;
-  const int links_;  // that led here
+  const std::optional<PageTarget> target_;  // absent: the whole chain
+  const int links_;                         // that led here
   ListedChainDone done_;
   ListedChain chain_;
 };
@@ -98,6 +109,11 @@ class Listing : public std::enable_shared_from_this<Listing> {
 
 env::ObjectInfo ListedChain::InfoOf(const Object& object) const {
   return {.name = ObjectName(PartOf(object).folder, object.first), .size_bytes = object.size_bytes};
+}
+
+const ListedChain::Object* ListedChain::Find(Offset offset) const {
+  const auto next = std::ranges::upper_bound(objects, offset, {}, &Object::first);
+  return next == objects.begin() ? nullptr : &*std::prev(next);
 }
 
 void ListedChain::DropBefore(Offset start) {
@@ -113,7 +129,12 @@ void ListedChain::Cut(const Object& object, ChainEnd& end) const {
 }
 
 void ListChain(env::ObjectStore& store, std::string folder, ListedChainDone done) {
-  std::make_shared<Listing>(store, std::move(folder), 0, std::move(done))->List();
+  std::make_shared<Listing>(store, std::move(folder), std::nullopt, 0, std::move(done))->List();
+}
+
+void ListChainPage(env::ObjectStore& store, std::string folder, PageTarget target,
+                   ListedChainDone done) {
+  std::make_shared<Listing>(store, std::move(folder), target, 0, std::move(done))->List();
 }
 
 void FindLink(env::ObjectStore& store, const std::string& folder, LinkDone done) {

@@ -9,6 +9,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "archive/folder_page.h"
 #include "archive/object_tail.h"
 #include "env/object_store.h"
 
@@ -28,14 +29,22 @@ struct ListedChain {
     std::optional<int64_t> max_timestamp_ms = std::nullopt;  // of all records before `end`
     env::ObjectInfo link = {};                               // which says so; "": none does
   };
-  struct Object {
-    Offset first;
-    uint64_t size_bytes = 0;
-    uint32_t part = 0;  // in `parts`
-  };
+  using Object = NumberedObject;
 
   std::vector<Part> parts;  // the chain's own folder first
   std::vector<Object> objects;
+  bool has_more = false;  // a page of the chain, after which more objects may follow
+
+  // The last object that begins at or before `offset`, or null.
+  const Object* Find(Offset offset) const;
+  // Where the next listed object begins, or kNoEnd.
+  Offset NextAfter(const Object& object) const {
+    return &object == &objects.back() ? kNoEnd : (&object + 1)->first;
+  }
+  // True if Find gives the same result for this page as for the whole chain.
+  bool Covers(Offset offset) const {
+    return !objects.empty() && objects.front().first <= offset && offset <= objects.back().first;
+  }
 
   const Part& PartOf(const Object& object) const { return parts[object.part]; }
   env::ObjectInfo InfoOf(const Object& object) const;
@@ -49,6 +58,9 @@ struct ListedChain {
 // of the store; DATA_LOSS for links without end.
 using ListedChainDone = absl::AnyInvocable<void(absl::StatusOr<ListedChain>)>;
 void ListChain(env::ObjectStore& store, std::string folder, ListedChainDone done);
+// As ListChain, but lists only the page of `target`.
+void ListChainPage(env::ObjectStore& store, std::string folder, PageTarget target,
+                   ListedChainDone done);
 
 // The link that the chain in `folder` begins with; nullopt when it does not. Otherwise as
 // ListChain.

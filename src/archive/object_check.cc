@@ -19,10 +19,7 @@ absl::StatusOr<ObjectTail> CheckObject(
     std::string_view object,
     absl::FunctionRef<void(const log::EntryHeader&, std::string_view body)> visit) {
   if (object.size() < kTrailerBytes) return Damaged(0, "the object is truncated");
-  CAIRN_ASSIGN_OR_RETURN(const uint64_t tail_bytes,
-                         TailBytes(object.substr(object.size() - kTrailerBytes), object.size()));
-  CAIRN_ASSIGN_OR_RETURN(ObjectTail tail,
-                         DecodeTail(object.substr(object.size() - tail_bytes), object.size()));
+  CAIRN_ASSIGN_OR_RETURN(ObjectTail tail, DecodeTailIn(object, object.size()));
   if (!tail.summary.has_entries()) return tail;
 
   const std::string_view store = object.substr(0, tail.store_bytes);

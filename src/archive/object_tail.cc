@@ -1,5 +1,6 @@
 #include "archive/object_tail.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -124,6 +125,14 @@ absl::StatusOr<ObjectTail> DecodeTail(std::string_view bytes, uint64_t object_by
     return absl::DataLossError("the object's index ends within an entry");
   }
   return tail;
+}
+
+absl::StatusOr<ObjectTail> DecodeTailIn(std::string_view suffix, uint64_t object_bytes) {
+  const auto last = [suffix](size_t bytes) {
+    return suffix.substr(suffix.size() - std::min(bytes, suffix.size()));
+  };
+  CAIRN_ASSIGN_OR_RETURN(const uint64_t tail_bytes, TailBytes(last(kTrailerBytes), object_bytes));
+  return DecodeTail(last(tail_bytes), object_bytes);
 }
 
 }  // namespace cairn::archive

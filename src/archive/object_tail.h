@@ -45,4 +45,7 @@ absl::StatusOr<uint64_t> TailBytes(std::string_view trailer, uint64_t object_byt
 // Reads the tail of an object of `object_bytes`; `bytes` has TailBytes. Errors: as TailBytes.
 absl::StatusOr<ObjectTail> DecodeTail(std::string_view bytes, uint64_t object_bytes);
 
+// As DecodeTail, but `suffix` may begin before the tail.
+absl::StatusOr<ObjectTail> DecodeTailIn(std::string_view suffix, uint64_t object_bytes);
+
 }  // namespace cairn::archive

@@ -5,8 +5,8 @@
 
 namespace cairn::archive {
 
-absl::StatusOr<std::shared_ptr<const Block>> ChainReader::Opened::Parse(const Span& span,
-                                                                        std::string bytes) const {
+absl::StatusOr<std::shared_ptr<const Block>> OpenedObject::Parse(const Span& span,
+                                                                 std::string bytes) const {
   const env::ByteRange range = span.range;
   const auto damaged = [&](size_t at, std::string_view why) {
     return absl::DataLossError(base::StrCat(name, ": at byte ", range.first + at, ": ", why));
@@ -35,6 +35,37 @@ absl::StatusOr<std::shared_ptr<const Block>> ChainReader::Opened::Parse(const Sp
   }
   if (block->batches.empty()) return damaged(0, "there are no records");
   return block;
+}
+
+std::shared_ptr<const Block> ParseWholeObject(std::string_view content, Offset chain_end) {
+  const auto tail = DecodeTailIn(content, content.size());
+  if (!tail.ok() || tail->store_bytes <= log::kStoreHeaderBytes) return nullptr;
+  const OpenedObject object("", *tail, chain_end);
+  const env::ByteRange range{.first = log::kStoreHeaderBytes,
+                             .size_bytes = tail->store_bytes - log::kStoreHeaderBytes};
+  return object
+      .Parse({object.summary.first_offset, object.limit, range},
+             std::string(content.substr(range.first, range.size_bytes)))
+      .value_or(nullptr);
+}
+
+std::shared_ptr<const Block> JoinBlocks(const std::vector<std::shared_ptr<const Block>>& blocks) {
+  if (blocks.size() == 1) return blocks.front();
+  auto joined = std::make_shared<Block>();
+  joined->first = blocks.front()->first;
+  joined->end = blocks.back()->end;
+  for (const auto& block : blocks) joined->bytes += block->bytes;
+  const auto buffer = std::make_shared<std::string>();
+  buffer->reserve(joined->bytes);
+  for (const auto& block : blocks) {
+    for (const log::Entry& batch : block->batches) {
+      joined->batches.push_back({.header = batch.header,
+                                 .buffer = buffer,
+                                 .body_position = buffer->size() + batch.body_position});
+    }
+    *buffer += *block->batches.front().buffer;
+  }
+  return joined;
 }
 
 }  // namespace cairn::archive

@@ -6,15 +6,17 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
-#include "archive/chain_reader.h"
+#include "archive/block_cache.h"
 #include "archive/object_tail.h"
+#include "env/object_store.h"
 
 namespace cairn::archive {
 
-struct ChainReader::Opened {
+struct OpenedObject {
   struct Start {
     Offset first;
     uint32_t position;  // in the object
@@ -26,7 +28,7 @@ struct ChainReader::Opened {
   std::vector<Start> starts;  // where a block may begin
   uint32_t store_bytes = 0;
 
-  Opened(std::string n, const ObjectTail& tail, Offset chain_end)
+  OpenedObject(std::string n, const ObjectTail& tail, Offset chain_end)
       : name(std::move(n)),
         summary(tail.summary),
         limit(std::min(tail.summary.end.offset, chain_end)),
@@ -56,5 +58,11 @@ struct ChainReader::Opened {
 
   absl::StatusOr<std::shared_ptr<const Block>> Parse(const Span& span, std::string bytes) const;
 };
+
+// The batches of a whole object, up to `chain_end`. Null if it is corrupt or has none.
+std::shared_ptr<const Block> ParseWholeObject(std::string_view content, Offset chain_end);
+
+// Copies consecutive blocks into one. `blocks` is not empty.
+std::shared_ptr<const Block> JoinBlocks(const std::vector<std::shared_ptr<const Block>>& blocks);
 
 }  // namespace cairn::archive

@@ -1,5 +1,7 @@
 #include "archive/time_search.h"
 
+#include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -12,49 +14,101 @@ namespace {
 
 constexpr size_t kReadBytes = 1 << 20;
 
-// The latest timestamp since the chain began never falls from object to object. So the record is in
-// the first one that has reached the time.
+// Interpolation finds the object in a few probes if the write rate is steady. After this many, the
+// search bisects, which works for any rate.
+constexpr int kMaxInterpolations = 6;
+
+// Each object stores the highest timestamp since the chain began, which never decreases. The record
+// is therefore in the first object that has reached the wanted time.
 class TimeSearch : public std::enable_shared_from_this<TimeSearch> {
  public:
-  TimeSearch(env::ObjectStore& store, std::shared_ptr<ChainReader> reader, int64_t timestamp_ms,
-             absl::AnyInvocable<void(absl::StatusOr<Offset>)> done)
+  TimeSearch(env::ObjectStore& store, std::string folder, std::shared_ptr<ChainReader> reader,
+             int64_t timestamp_ms, absl::AnyInvocable<void(absl::StatusOr<Offset>)> done)
       : store_(store),
+        folder_(std::move(folder)),
         reader_(std::move(reader)),
         timestamp_ms_(timestamp_ms),
         done_(std::move(done)) {}
 
-  void Start(std::string folder) {
-    ListChain(store_, std::move(folder),
-              [self = shared_from_this()](absl::StatusOr<ListedChain> chain) {
-                if (!chain.ok()) return self->done_(chain.status());
-                self->chain_ = *std::move(chain);
-                self->high_ = self->chain_.objects.size();
-                if (self->high_ == 0) return self->done_(Offset());
-                self->Look(self->high_ - 1);
-              });
+  void ListAndProbe(PageTarget target) {
+    ListChainPage(store_, folder_, target,
+                  [self = shared_from_this(), target](absl::StatusOr<ListedChain> page) {
+                    if (!page.ok()) return self->done_(page.status());
+                    self->page_ = *std::move(page);
+                    self->Probe(target.offset);
+                  });
   }
 
  private:
-  // Whether the object has reached the time: then what is behind it does not matter any more.
-  void Look(size_t number) {
-    ReadTail(store_, chain_.InfoOf(chain_.objects[number]),
-             [self = shared_from_this(), number](absl::StatusOr<ObjectTail> tail) {
-               if (!tail.ok()) return self->done_(tail.status());
-               self->chain_.Cut(self->chain_.objects[number], tail->summary.end);
-               self->Take(number, *std::move(tail));
+  struct Sample {
+    double offset = 0;
+    int64_t timestamp_ms = 0;
+  };
+
+  // The first probe reads the chain's last object.
+  bool is_first_probe() const { return high_ == ListedChain::kNoEnd; }
+
+  void Probe(Offset offset) {
+    const ListedChain::Object* const object = page_.Find(offset);
+    if (object == nullptr) {
+      if (is_first_probe()) return done_(Offset());
+      low_ = page_.objects.empty() ? high_ : page_.objects.front().first;
+      return Continue();
+    }
+    ReadTail(store_, page_.InfoOf(*object),
+             [self = shared_from_this(), object](absl::StatusOr<ObjectTail> tail) {
+               if (tail.ok()) return self->Narrow(*object, *std::move(tail));
+               if (!absl::IsNotFound(tail.status()) || self->is_first_probe())
+                 return self->done_(tail.status());
+               self->low_ =
+                   std::max(self->low_, object->first) + 1;  // retention has just deleted it
+               self->page_ = {};
+               self->Continue();
              });
   }
 
-  void Take(size_t number, ObjectTail tail) {
-    const ChainEnd& end = tail.summary.end;
-    if (end.max_timestamp_ms.value_or(INT64_MIN) < timestamp_ms_) {
-      if (number + 1 == chain_.objects.size()) return done_(end.offset);
-      low_ = number + 1;
-    } else {
-      high_ = number;
-      found_ = std::move(tail);
+  void Narrow(const ListedChain::Object& object, ObjectTail tail) {
+    ChainEnd& end = tail.summary.end;
+    page_.Cut(object, end);
+    object_records_ = end.offset - tail.summary.first_offset;
+    if (end.max_timestamp_ms) {
+      previous_ = std::exchange(
+          latest_, Sample{static_cast<double>(end.offset.value() - 1), *end.max_timestamp_ms});
     }
-    if (low_ < high_) return Look(low_ + (high_ - low_) / 2);
+    if (end.max_timestamp_ms.value_or(INT64_MIN) >= timestamp_ms_) {
+      high_ = object.first;
+      found_ = std::move(tail);
+    } else if (is_first_probe()) {
+      return done_(end.offset);
+    } else {
+      const bool ends_page = page_.has_more && &object == &page_.objects.back();
+      low_ = std::max(low_ + 1, ends_page ? end.offset : page_.NextAfter(object));
+    }
+    Continue();
+  }
+
+  // Returns an offset in [low_, high_).
+  Offset NextProbe() {
+    if (!previous_ || previous_->timestamp_ms == latest_->timestamp_ms ||
+        ++interpolations_ > kMaxInterpolations) {
+      return low_ + (high_ - low_) / 2;
+    }
+    const auto since_latest = [this](int64_t ms) {
+      return static_cast<double>(ms) - static_cast<double>(latest_->timestamp_ms);
+    };
+    const double rate =
+        (previous_->offset - latest_->offset) / since_latest(previous_->timestamp_ms);
+    const double estimate = latest_->offset + rate * since_latest(timestamp_ms_);
+    if (estimate >= static_cast<double>(high_.value())) return high_ - 1;
+    return estimate > 0 ? std::clamp(Offset(static_cast<uint64_t>(estimate)), low_, high_ - 1)
+                        : low_;
+  }
+
+  void Continue() {
+    if (low_ < high_) {
+      const Offset next = NextProbe();
+      return page_.Covers(next) ? Probe(next) : ListAndProbe(PageTarget::At(next, object_records_));
+    }
     Offset from = found_.summary.first_offset;
     for (const log::IndexEntry& entry : found_.index) {
       if (entry.max_timestamp_ms < timestamp_ms_) from = entry.offset;
@@ -83,22 +137,29 @@ class TimeSearch : public std::enable_shared_from_this<TimeSearch> {
   }
 
   env::ObjectStore& store_;
+  const std::string folder_;
   const std::shared_ptr<ChainReader> reader_;  // shared with the partition's readers
   const int64_t timestamp_ms_;
   absl::AnyInvocable<void(absl::StatusOr<Offset>)> done_;
-  ListedChain chain_;
-  // The first object that has reached the time is in [low_, high_]; `found_` is the end of high_.
-  size_t low_ = 0;
-  size_t high_ = 0;
+  ListedChain page_;
+  // The wanted object begins in [low_, high_]. `found_` is the tail of the object at high_.
+  Offset low_;
+  Offset high_ = ListedChain::kNoEnd;
   ObjectTail found_;
+  std::optional<Sample> latest_;
+  std::optional<Sample> previous_;
+  uint64_t object_records_ = 1;  // of the latest probe
+  int interpolations_ = 0;
 };
 
 }  // namespace
 
 void SearchTime(env::ObjectStore& store, std::string folder, std::shared_ptr<ChainReader> reader,
-                int64_t timestamp_ms, absl::AnyInvocable<void(absl::StatusOr<Offset>)> done) {
-  std::make_shared<TimeSearch>(store, std::move(reader), timestamp_ms, std::move(done))
-      ->Start(std::move(folder));
+                Offset end_hint, int64_t timestamp_ms,
+                absl::AnyInvocable<void(absl::StatusOr<Offset>)> done) {
+  std::make_shared<TimeSearch>(store, std::move(folder), std::move(reader), timestamp_ms,
+                               std::move(done))
+      ->ListAndProbe(PageTarget::Last(end_hint));
 }
 
 }  // namespace cairn::archive

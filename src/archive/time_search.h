@@ -14,9 +14,11 @@
 namespace cairn::archive {
 
 // Calls `done`, on the store's executor, with the first offset in `folder` whose record has a
-// timestamp >= timestamp_ms; where the chain ends when there is none. Reads the ends of a few
-// objects, and through `reader` the records. `store` outlives that. Errors: as of the two.
+// timestamp >= timestamp_ms, or with the chain's end if there is none. `end_hint` estimates that
+// end. Reads the tails of a few objects, and the records through `reader`. Errors: those of the
+// store and the reader.
 void SearchTime(env::ObjectStore& store, std::string folder, std::shared_ptr<ChainReader> reader,
-                int64_t timestamp_ms, absl::AnyInvocable<void(absl::StatusOr<Offset>)> done);
+                Offset end_hint, int64_t timestamp_ms,
+                absl::AnyInvocable<void(absl::StatusOr<Offset>)> done);
 
 }  // namespace cairn::archive

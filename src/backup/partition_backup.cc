@@ -66,7 +66,7 @@ class PartitionCopy {
     CAIRN_ASSIGN_OR_RETURN(const PartitionClient::Range range, source_.Describe());
     CAIRN_ASSIGN_OR_RETURN(const auto last, env::Await<Found>([&](auto done) {
                              archive::FindLastObject(*target_.store, target_.folder,
-                                                     Offset(range.log_start), std::move(done));
+                                                     Offset(range.high_watermark), std::move(done));
                            }));
     end_ = last ? last->tail.summary.end : archive::ChainEnd{};
     done_.end_offset = end_.offset.value();

@@ -7,11 +7,11 @@
 #include <utility>
 
 #include "archive/object_check.h"
+#include "backup/object_sequence.h"
 #include "base/crc32c.h"
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "env/waiting.h"
 #include "log/compression.h"
 #include "log/entry.h"
 #include "log/transaction_marker.h"
@@ -94,12 +94,14 @@ class PartitionWriting {
     if (position_ < end_) reader_ = partition_.Read(position_);
     const auto writer = partition_.Write(end_);
     absl::Status status;
-    for (size_t i = 0; i < chain_.objects.size() && status.ok(); ++i) {
+    size_t first = 0;
+    while (first < chain_.objects.size() && chain_.object_ends[first] <= position_) ++first;
+    ObjectSequence contents(store_, std::span(chain_.objects).subspan(first),
+                            ObjectSequence::Extent::kWhole);
+    for (size_t i = first; i < chain_.objects.size() && status.ok(); ++i) {
       // The object behind a base may begin within it.
       const uint64_t from = i == 0 ? 0 : chain_.object_ends[i - 1];
-      if (chain_.object_ends[i] > position_) {
-        status = WriteObject(chain_.objects[i].name, from, *writer);
-      }
+      status = WriteObject(chain_.objects[i].name, contents.NextBytes(), from, *writer);
     }
     if (status.ok()) status = writer->Flush();
     const uint64_t acknowledged = writer->acknowledged_end();
@@ -115,9 +117,8 @@ class PartitionWriting {
     }
   }
 
-  absl::Status WriteObject(const std::string& name, uint64_t from,
-                           PartitionClient::Writer& writer) {
-    const auto content = env::GetObject(store_, name);
+  absl::Status WriteObject(const std::string& name, const absl::StatusOr<std::string>& content,
+                           uint64_t from, PartitionClient::Writer& writer) {
     store_failed_ = !content.ok();
     CAIRN_RETURN_IF_ERROR(content.status());
     absl::Status status;

@@ -5,6 +5,7 @@
 
 #include "archive/chain_start.h"
 #include "archive/object_names.h"
+#include "backup/object_sequence.h"
 #include "base/status_macros.h"
 #include "env/waiting.h"
 
@@ -60,9 +61,9 @@ absl::Status PruneCopies(env::ObjectStore& store, const std::string& folder) {
   // The object that reaches the end of that base stays, so that the chain has no hole.
   CAIRN_ASSIGN_OR_RETURN(const auto objects, env::ListObjects(store, folder, ""));
   const std::string start = archive::ObjectName(folder, previous.end);
-  for (size_t i = 0; i + 1 < objects.size() && objects[i + 1].name <= start; ++i) {
-    CAIRN_RETURN_IF_ERROR(DeleteStored(store, objects[i].name));
-  }
+  size_t count = 0;
+  while (count + 1 < objects.size() && objects[count + 1].name <= start) ++count;
+  CAIRN_RETURN_IF_ERROR(DeleteObjects(store, std::span(objects).first(count)));
   return DeleteBelow(store, archive::StartFolder(folder), previous.end);
 }
 

@@ -11,6 +11,7 @@
 #include "archive/listed_chain.h"
 #include "archive/object_check.h"
 #include "archive/object_names.h"
+#include "backup/object_sequence.h"
 #include "backup/store_verify.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -122,9 +123,8 @@ absl::StatusOr<ObjectPart> PartBefore(env::ObjectStore& store, const std::string
 }
 
 // The records of an object from offset `from` on, without those that compaction has removed.
-absl::StatusOr<uint64_t> CountRecords(env::ObjectStore& store, const std::string& name,
+absl::StatusOr<uint64_t> CountRecords(const std::string& name, std::string_view content,
                                       uint64_t from, uint64_t to) {
-  CAIRN_ASSIGN_OR_RETURN(const std::string content, env::GetObject(store, name));
   uint64_t records = 0;
   const auto tail = archive::CheckObject(content, [&](const log::EntryHeader& header, auto) {
     const bool counts = header.end_offset().value() > from && header.base_offset.value() < to;
@@ -138,24 +138,43 @@ absl::StatusOr<uint64_t> CountRecords(env::ObjectStore& store, const std::string
 // Sets the exact count and `may_lack_keys` of a plan whose objects may have gaps. Reads only the
 // objects that do.
 absl::Status CountPlan(env::ObjectStore& store, ChainPlan& plan) {
+  struct Range {
+    uint64_t from;
+    uint64_t to;
+    uint64_t complete_at;
+  };
   plan.records = 0;
+  const auto add = [&plan](const Range& range, uint64_t records) {
+    plan.records += records;
+    if (records < range.to - range.from && range.complete_at > plan.end_offset)
+      plan.may_lack_keys = true;
+  };
+  std::vector<env::ObjectInfo> with_gaps;
+  std::vector<Range> ranges;  // of those objects
   uint64_t from = plan.first_offset;
+  ObjectSequence tails(store, plan.objects, ObjectSequence::Extent::kTail);
   for (size_t i = 0; i < plan.objects.size(); ++i) {
+    const auto tail = tails.NextTail();
     const uint64_t to = plan.object_ends[i];
     if (to <= from) continue;
-    CAIRN_ASSIGN_OR_RETURN(const auto tail, ReadObject(store, plan.objects[i], /*deep=*/false));
-    const bool is_whole =
-        tail.summary.first_offset.value() == from && tail.summary.end.offset.value() == to;
-    uint64_t records = to - from - (is_whole ? tail.summary.hidden_records : 0);
-    if (tail.summary.end.lacks_before.value() > from ||
-        (!is_whole && tail.summary.hidden_records > 0)) {
-      CAIRN_ASSIGN_OR_RETURN(records, CountRecords(store, plan.objects[i].name, from, to));
-    }
-    plan.records += records;
-    if (records < to - from && tail.summary.complete_at.value() > plan.end_offset) {
-      plan.may_lack_keys = true;
+    CAIRN_RETURN_IF_ERROR(tail.status());
+    const archive::ObjectSummary& summary = tail->summary;
+    const Range range{from, to, summary.complete_at.value()};
+    const bool is_whole = summary.first_offset.value() == from && summary.end.offset.value() == to;
+    if (summary.end.lacks_before.value() > from || (!is_whole && summary.hidden_records > 0)) {
+      with_gaps.push_back(plan.objects[i]);
+      ranges.push_back(range);
+    } else {
+      add(range, to - from - summary.hidden_records);
     }
     from = to;
+  }
+  ObjectSequence contents(store, with_gaps, ObjectSequence::Extent::kWhole);
+  for (size_t i = 0; i < ranges.size(); ++i) {
+    CAIRN_ASSIGN_OR_RETURN(const std::string content, contents.NextBytes());
+    CAIRN_ASSIGN_OR_RETURN(const uint64_t records,
+                           CountRecords(with_gaps[i].name, content, ranges[i].from, ranges[i].to));
+    add(ranges[i], records);
   }
   return absl::OkStatus();
 }
@@ -199,9 +218,13 @@ absl::StatusOr<ChainPlan> PlanObjects(env::ObjectStore& store, const archive::Li
   if (!chain.objects.empty()) {
     plan.first_offset = plan.end_offset = chain.objects.front().first.value();
   }
+  std::vector<env::ObjectInfo> objects;
+  objects.reserve(chain.objects.size());
+  for (const auto& listed : chain.objects) objects.push_back(chain.InfoOf(listed));
+  ObjectSequence tails(store, objects, ObjectSequence::Extent::kTail);
   for (const archive::ListedChain::Object& listed : chain.objects) {
     const env::ObjectInfo object = chain.InfoOf(listed);
-    auto tail = ReadObject(store, object, /*deep=*/false);
+    auto tail = tails.NextTail();
     verifier.Take(object, tail);
     if (!verifier.findings().empty()) return absl::DataLossError(verifier.findings().front());
     if (listed.first.value() != plan.end_offset) {

@@ -11,6 +11,7 @@
 #include "archive/chain_start.h"
 #include "archive/object_check.h"
 #include "archive/tree_owner.h"
+#include "backup/object_sequence.h"
 #include "backup/snapshot_objects.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -98,10 +99,17 @@ absl::StatusOr<archive::ObjectTail> ReadObject(env::ObjectStore& store,
 absl::StatusOr<archive::ChainVerifier> VerifyStore(env::ObjectStore& store,
                                                    const std::string& prefix,
                                                    const std::string& topic, bool deep) {
+  CAIRN_ASSIGN_OR_RETURN(const auto objects, env::ListObjects(store, prefix, ""));
+  return VerifyObjects(store, objects, topic, deep);
+}
+
+absl::StatusOr<archive::ChainVerifier> VerifyObjects(env::ObjectStore& store,
+                                                     const std::vector<env::ObjectInfo>& objects,
+                                                     const std::string& topic, bool deep) {
   archive::ChainVerifier verifier;
   std::set<std::string> base_lists;
   std::map<std::string, env::ObjectInfo> highest_notes;  // by chain
-  CAIRN_ASSIGN_OR_RETURN(const auto objects, env::ListObjects(store, prefix, ""));
+  std::vector<env::ObjectInfo> in_chains;
   for (const env::ObjectInfo& object : objects) {
     if (const auto note = archive::ParseStartNote(object.name)) {
       verifier.TakeStart(*note);
@@ -121,9 +129,11 @@ absl::StatusOr<archive::ChainVerifier> VerifyStore(env::ObjectStore& store,
     }
     // The cluster has a few other objects beside the chains.
     if (object.name.find("/topics/") == std::string::npos) continue;
-    if (!IsOfTopic(object.name, topic)) continue;
-    verifier.Take(object, ReadObject(store, object, deep));
+    if (IsOfTopic(object.name, topic)) in_chains.push_back(object);
   }
+  ObjectSequence sequence(store, in_chains,
+                          deep ? ObjectSequence::Extent::kWhole : ObjectSequence::Extent::kTail);
+  for (const env::ObjectInfo& object : in_chains) verifier.Take(object, sequence.NextTail());
   for (const auto& [chain, note] : highest_notes) {
     const std::string list =
         archive::BaseListName(chain, archive::ParseStartNote(note.name)->start);

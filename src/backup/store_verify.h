@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "archive/chain_base.h"
@@ -21,6 +22,10 @@ absl::StatusOr<archive::ObjectTail> ReadObject(env::ObjectStore& store,
 absl::StatusOr<archive::ChainVerifier> VerifyStore(env::ObjectStore& store,
                                                    const std::string& prefix,
                                                    const std::string& topic, bool deep);
+// As VerifyStore, for objects that the caller has listed.
+absl::StatusOr<archive::ChainVerifier> VerifyObjects(env::ObjectStore& store,
+                                                     const std::vector<env::ObjectInfo>& objects,
+                                                     const std::string& topic, bool deep);
 
 // Whether the parts of a base are there and follow each other; with `deep`, whether all their
 // records are whole. Errors: DATA_LOSS naming the part; of the store.

@@ -17,8 +17,8 @@ using env::PutMode;
 using env::PutResult;
 
 constexpr size_t kWriteThreads = 4;
-// With blocks of 1 MiB and 30 ms for a request, each downloads 35 MB/s.
-constexpr size_t kReadThreads = 16;
+// At 30 ms for a request, each downloads 35 MB/s in blocks of 1 MiB, or 33 small objects a second.
+constexpr size_t kReadThreads = 48;
 constexpr size_t kMaxQueued = 10'000;
 constexpr int64_t kFirstPauseMs = 200;
 constexpr int64_t kLongestPauseMs = 60'000;

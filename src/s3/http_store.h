@@ -1,6 +1,6 @@
 // HttpStore: an ObjectStore in a bucket that a StoreProtocol reaches.
 //
-// Requests are made by threads of its own, each with a connection that it keeps: four write, 16
+// Requests are made by threads of its own, each with a connection that it keeps: four write, 48
 // do the rest, so that uploads never keep readers waiting. What fails for a while (see refusal.h)
 // is tried again, after 0.2 s at first and a minute at most, until the patience for it is over.
 //

@@ -82,7 +82,11 @@ void ArchiveLoader::Continue(GroupId group, Slot& slot) {
     missing.offset = entry.header.end_offset();
   }
   if (missing.from == missing.limit) return Finish(group, slot);
-  read_(group, {.offset = missing.offset, .from = missing.from, .limit = Index(UINT64_MAX)},
+  read_(group,
+        {.offset = missing.offset,
+         .from = missing.from,
+         .limit = Index(UINT64_MAX),
+         .reads_ahead = true},
         scope_.Bind(
             [this, group, serial = slot.serial](absl::StatusOr<archive::ArchivedEntries> read) {
               OnRead(group, serial, std::move(read));

@@ -10,6 +10,7 @@
 #include "broker/producer_trail.h"
 #include "cluster/archive/archive_folder.h"
 #include "cluster/node/node.h"
+#include "cluster/plan/features.h"
 #include "consensus/raft/raft_replica.h"
 #include "env/by_executor.h"
 #include "env/random_uuid.h"
@@ -471,7 +472,8 @@ void ArchiveService::RemoveDue() {
     log::RetentionPolicy policy = broker::RetentionOf(topic->settings);
     if (partition != nullptr) policy.deleted_before = partition->deleted_before;
     policy.deleted_before = std::max(policy.deleted_before, work.bases->needless_before());
-    const archive::ChainRetention::Behind behind = work.BehindOldest();
+    archive::ChainRetention::Behind behind = work.BehindOldest();
+    behind.tolerates_gaps = Has(view->metadata, feature::kConcurrentArchiveDeletion);
     if (!work.retention->IsDue(policy, behind)) continue;
     ++removing_;
     // If the store refuses, retention tries again in a minute. Until then the archive only holds

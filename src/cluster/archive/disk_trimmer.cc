@@ -57,7 +57,7 @@ void DiskTrimmer::Trim(const Due& due, const broker::HostedReplica& hosted) {
   ++under_way_;
   archive::FindLastObject(*dependencies_.store,
                           ArchiveFolder(dependencies_.node->cluster_id(), hosted.spec),
-                          hosted.partition->log_start(),
+                          hosted.partition->high_watermark(),
                           [self = shared_from_this(),
                            due](const absl::StatusOr<std::optional<archive::LastObject>>& last) {
                             self->OnFound(due, last);

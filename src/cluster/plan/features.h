@@ -71,6 +71,7 @@ inline constexpr Feature kForwardedSenders{5, "the users of forwarded writes"};
 inline constexpr Feature kSchemaRegistry{5, "the schema registry"};
 inline constexpr Feature kShareGroups{5, "share groups"};
 inline constexpr Feature kManagedQueues{6, "declaring, pausing, purging or redriving queues"};
+inline constexpr Feature kConcurrentArchiveDeletion{6, "deleting archived objects concurrently"};
 inline constexpr Feature kRetiredRecoveries{6, "retiring completed recoveries"};
 inline constexpr Feature kLossGaps{6, "a gap after an accepted loss"};
 }  // namespace feature

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "archive/chain_base.h"
+#include "archive/chain_start.h"
 #include "archive/object_check.h"
 #include "archive/object_names.h"
 #include "archive/topic_list.h"
@@ -18,6 +19,13 @@ namespace cairn::sim {
 namespace {
 
 using Objects = std::map<std::string, std::string>;
+
+// Whether the start marker permits a gap before the object at `first`, as a deletion leaves it.
+bool MayFollowGap(const Objects& objects, const std::string& folder, Offset first) {
+  const std::string markers = archive::StartFolder(folder);
+  const auto marker = objects.lower_bound(archive::ObjectName(markers, first));
+  return marker != objects.end() && marker->first.starts_with(markers);
+}
 
 // Where the chain in `folder` ends.
 Offset WalkChain(SimCluster& cluster, const Objects& objects, GroupId group,
@@ -38,6 +46,10 @@ Offset WalkChain(SimCluster& cluster, const Objects& objects, GroupId group,
     if (!tail.ok()) {
       cluster.world().Find(base::StrCat(name, ": ", tail.status().ToString()));
       break;
+    }
+    if (const Offset begins = tail->summary.first_offset;
+        begins > end.offset && MayFollowGap(objects, folder, begins)) {
+      end.offset = begins;
     }
     // After an accepted loss, the chain may continue within the gap, at a lower index.
     const bool enters_gap = tail->summary.end.term > end.term &&
