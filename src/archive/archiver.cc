@@ -61,6 +61,13 @@ bool Archiver::IsDue() const {
 void Archiver::Write(Done done) {
   done_ = std::move(done);
   if (!last_) return FindEnd();
+  if (!awaits_first_upload()) return WriteNext();
+  dependencies_.list_topic([self = shared_from_this()](const absl::Status& listed) {
+    listed.ok() ? self->WriteNext() : self->Fail(listed);
+  });
+}
+
+void Archiver::WriteNext() {
   if (!last_->producers) return ReadProducers();
   Build(*last_->producers);
 }

@@ -8,7 +8,7 @@
 // Belongs to one executor, on which the store answers, too. Reads the log on another one.
 //
 // Invariants: only committed entries are written. An object is written only behind an entry that
-// the log here has as well.
+// the local log has as well, and only for a topic that is in the archive's topic list.
 #pragma once
 
 #include <atomic>
@@ -59,6 +59,8 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
     ProducerSource producers;  // called on `reader`
     // Calls back on `loop`: OK when this node was the leader after the call.
     std::function<void(absl::AnyInvocable<void(absl::Status)>)> prove_lead;
+    // Calls back on `loop`: OK once the archive's topic list names the topic.
+    std::function<void(absl::AnyInvocable<void(absl::Status)>)> list_topic;
   };
   struct Options {
     ChainIdentity chain;
@@ -78,6 +80,10 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
 
   // Whether Write has something to do now. Records wait until they fill an object, or for delay_ms.
   bool IsDue() const;
+  // True if the chain is known to be empty, or to have only a link.
+  bool awaits_first_upload() const {
+    return last_ && (last_->object.name.empty() || last_->end.index == Index(1));
+  }
   // The archiver that has waited longest should write first.
   int64_t waiting_since_ms() const { return waiting_since_ms_; }
   // Writes one object, or notes the failure; then calls `done`. One call at a time.
@@ -115,6 +121,7 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
   // The store has no chain, and the log has lost its first records.
   void BeginLate();
   void GoOnBehind(Last last, std::optional<int64_t> written_ms);
+  void WriteNext();
   void ReadProducers();
   void Build(std::string producers);
   // Runs on the shared reader, so it works in steps of one read.

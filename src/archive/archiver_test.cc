@@ -44,6 +44,19 @@ TEST_F(ArchiverTest, RecordsWaitForOthers) {
   ExpectArchived(log);
 }
 
+TEST_F(ArchiverTest, UploadsNothingUntilTheTopicIsListed) {
+  TestLog log(clock_);
+  log.Append(1);
+  const auto archiver = NewArchiver();
+  listing_ = absl::UnavailableError("no route");
+  RunFor(*archiver, log, 100);
+  EXPECT_TRUE(Objects().empty());
+  EXPECT_EQ(archiver->status().trouble, listing_);
+  listing_ = absl::OkStatus();
+  RunFor(*archiver, log, 100);
+  ExpectArchived(log);
+}
+
 TEST_F(ArchiverTest, AFlushDoesNotWait) {
   TestLog log(clock_);
   const auto archiver = NewArchiver();

@@ -67,7 +67,8 @@ class ArchiverTest : public testing::Test {
         .producers = [](std::string_view before) -> absl::StatusOr<std::unique_ptr<ProducerTrail>> {
           return std::make_unique<CountingTrail>(before);
         },
-        .prove_lead = [this](auto done) { done(leads_); }};
+        .prove_lead = [this](auto done) { done(leads_); },
+        .list_topic = [this](auto done) { done(listing_); }};
   }
   Archiver::Options TestOptions(int32_t node = 1) const {
     return {.chain = TestChain(), .folder = folder_, .node = NodeId(node), .delay_ms = kDelayMs};
@@ -120,6 +121,7 @@ class ArchiverTest : public testing::Test {
   env::SimObjectStore store_{executor_};
   const std::string folder_ = ChainFolder(TestChain().cluster, "orders~1", PartitionId(0));
   absl::Status leads_;
+  absl::Status listing_;
 };
 
 }  // namespace cairn::archive

@@ -74,6 +74,29 @@ absl::StatusOr<ArchivedTopic> ReadTopic(const Json& json) {
   return topic;
 }
 
+absl::StatusOr<StoredTopicList> DecodeStoredList(uint64_t number, std::string_view text) {
+  const Json json = base::ParseOrderedJson(text);
+  if (!json.is_object()) return absl::DataLossError(base::StrCat(kWhat, " is not a JSON object"));
+  MemberReader reader(json, kWhat);
+  const auto format = reader.Integer<uint16_t>("format");
+  CAIRN_RETURN_IF_ERROR(reader.status());
+  if (format != kObjectFormatVersion) {
+    return absl::UnimplementedError(base::StrCat(kWhat, " has format ", format,
+                                                 "; this version of cairn supports format ",
+                                                 kObjectFormatVersion));
+  }
+  TopicList list{.next_number = reader.Integer<uint64_t>("next_number"), .topics = {}};
+  const int64_t written_ms = reader.MaybeInteger<int64_t>("written_ms").value_or(0);
+  const auto topics = json.find("topics");
+  reader.Expect(topics != json.end() && topics->is_array(), "topics");
+  CAIRN_RETURN_IF_ERROR(reader.status());
+  for (const Json& one : *topics) {
+    CAIRN_ASSIGN_OR_RETURN(ArchivedTopic topic, ReadTopic(one));
+    list.topics.push_back(std::move(topic));
+  }
+  return StoredTopicList{number, std::move(list), written_ms};
+}
+
 }  // namespace
 
 std::string ArchivedTopic::folder() const {
@@ -116,23 +139,14 @@ void TopicList::Update(std::vector<ArchivedTopic> now, Given given, int64_t now_
     if (!exists[i] && !topics[i].deleted_ms) topics[i].deleted_ms = now_ms;
   }
   std::ranges::sort(topics, {}, &ArchivedTopic::number);
-
-  const auto deleted = static_cast<size_t>(std::ranges::count_if(
-      topics, [](const ArchivedTopic& topic) { return topic.deleted_ms.has_value(); }));
-  size_t surplus = deleted - std::min(deleted, kMaxDeletedTopics);
-  std::erase_if(topics, [&](const ArchivedTopic& topic) {
-    if (!topic.deleted_ms || surplus == 0) return false;
-    --surplus;
-    return true;
-  });
 }
 
-const ArchivedTopic* TopicList::FindDeletedBefore(int64_t time_ms,
-                                                  const base::Uuid& cluster) const {
+const ArchivedTopic* TopicList::FindDeletedBefore(int64_t time_ms, const base::Uuid& cluster,
+                                                  const std::set<base::Uuid>& except) const {
   std::set<std::string_view> needed;
   for (const ArchivedTopic& topic : topics) needed.insert(topic.restored_from);
   const auto found = std::ranges::find_if(topics, [&](const ArchivedTopic& topic) {
-    return topic.deleted_ms.value_or(time_ms) < time_ms &&
+    return topic.deleted_ms.value_or(time_ms) < time_ms && !except.contains(topic.id) &&
            !needed.contains(TopicFolder(cluster, topic.folder()));
   });
   return found == topics.end() ? nullptr : &*found;
@@ -148,25 +162,8 @@ std::string EncodeTopicList(const TopicList& list, int64_t now_ms) {
 }
 
 absl::StatusOr<TopicList> DecodeTopicList(std::string_view text) {
-  const Json json = base::ParseOrderedJson(text);
-  if (!json.is_object()) return absl::DataLossError(base::StrCat(kWhat, " is not a JSON object"));
-  MemberReader reader(json, kWhat);
-  const auto format = reader.Integer<uint16_t>("format");
-  CAIRN_RETURN_IF_ERROR(reader.status());
-  if (format != kObjectFormatVersion) {
-    return absl::UnimplementedError(base::StrCat(kWhat, " has format ", format,
-                                                 "; this version of cairn supports format ",
-                                                 kObjectFormatVersion));
-  }
-  TopicList list{.next_number = reader.Integer<uint64_t>("next_number"), .topics = {}};
-  const auto topics = json.find("topics");
-  reader.Expect(topics != json.end() && topics->is_array(), "topics");
-  CAIRN_RETURN_IF_ERROR(reader.status());
-  for (const Json& one : *topics) {
-    CAIRN_ASSIGN_OR_RETURN(ArchivedTopic topic, ReadTopic(one));
-    list.topics.push_back(std::move(topic));
-  }
-  return list;
+  CAIRN_ASSIGN_OR_RETURN(StoredTopicList stored, DecodeStoredList(0, text));
+  return std::move(stored.list);
 }
 
 void FindTopicList(env::ObjectStore& store, const base::Uuid& cluster, TopicListDone done) {
@@ -182,8 +179,8 @@ void FindTopicList(env::ObjectStore& store, const base::Uuid& cluster, TopicList
             name, {},
             [name, number, done = std::move(done)](absl::StatusOr<std::string> text) mutable {
               if (!text.ok()) return done(text.status());
-              auto list = DecodeTopicList(*text);
-              if (list.ok()) return done(StoredTopicList{number, *std::move(list)});
+              auto list = DecodeStoredList(number, *text);
+              if (list.ok()) return done(std::move(list));
               done(absl::Status(list.status().code(),
                                 base::StrCat(name, ": ", base::StdView(list.status().message()))));
             });

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,10 +18,6 @@
 #include "env/object_store.h"
 
 namespace cairn::archive {
-
-// How many deleted topics are remembered for restores; those with the highest numbers stay. The
-// limit bounds the list, which is written anew with each change.
-inline constexpr size_t kMaxDeletedTopics = 1'000;
 
 struct ArchivedTopic {
   uint64_t number = 0;  // behind the tilde of its folder
@@ -45,6 +42,7 @@ struct ArchivedTopic {
 };
 
 struct TopicList {
+  // A topic with a lower number that is not in the list has been deleted.
   uint64_t next_number = 1;
   std::vector<ArchivedTopic> topics;  // by number
 
@@ -58,8 +56,9 @@ struct TopicList {
   void Update(std::vector<ArchivedTopic> now, Given given, int64_t now_ms);
 
   // The first topic that was deleted before `time_ms`, and whose records no other topic needs;
-  // nullptr when there is none. The list belongs to `cluster`.
-  const ArchivedTopic* FindDeletedBefore(int64_t time_ms, const base::Uuid& cluster) const;
+  // nullptr when there is none. The list belongs to `cluster`. Skips the topics in `except`.
+  const ArchivedTopic* FindDeletedBefore(int64_t time_ms, const base::Uuid& cluster,
+                                         const std::set<base::Uuid>& except = {}) const;
 
   bool operator==(const TopicList&) const = default;
 };
@@ -75,6 +74,7 @@ absl::StatusOr<TopicList> DecodeTopicList(std::string_view json);
 struct StoredTopicList {
   uint64_t number = 0;
   TopicList list;
+  int64_t written_ms = 0;  // set by FindTopicList
 };
 using TopicListDone = absl::AnyInvocable<void(absl::StatusOr<StoredTopicList>)>;
 void FindTopicList(env::ObjectStore& store, const base::Uuid& cluster, TopicListDone done);

@@ -46,16 +46,16 @@ TEST(TopicListTest, ATopicMadeAnewIsAnotherOne) {
   EXPECT_EQ(list.Find("order"), nullptr);
 }
 
-TEST(TopicListTest, RemembersSoManyDeletedTopicsAndUsesNoNumberTwice) {
+TEST(TopicListTest, KeepsAllDeletedTopicsAndUsesNoNumberTwice) {
   TopicList list;
   std::vector<ArchivedTopic> topics;
-  for (uint64_t i = 1; i <= kMaxDeletedTopics + 2; ++i) topics.push_back(TopicOf("t", i));
+  for (uint64_t i = 1; i <= 1'500; ++i) topics.push_back(TopicOf("t", i));
   list.Update(topics, Given::kAll, 98);
   list.Update({}, Given::kAll, 99);
-  EXPECT_EQ(list.topics.size(), kMaxDeletedTopics);
-  EXPECT_EQ(list.topics.front().number, 3);
+  EXPECT_EQ(list.topics.size(), 1'500);
+  EXPECT_EQ(list.topics.front().number, 1);
   list.Update({TopicOf("new", 5'000)}, Given::kSome, 100);
-  EXPECT_EQ(list.Find("new")->number, kMaxDeletedTopics + 3);
+  EXPECT_EQ(list.Find("new")->number, 1'501);
 }
 
 TEST(TopicListTest, ADeletedTopicStaysWhileARestoredOneNeedsIt) {

@@ -3,3 +3,5 @@ foreach(server ceph minio seaweedfs)
   cairn_script_test(archive/store.${server}
     COMMAND tests/archive/store_test $<TARGET_FILE:cairn> ${server} LABELS archive long TIMEOUT 600)
 endforeach()
+cairn_script_test(archive/unlisted-topics
+  COMMAND tests/lib/own_network python3 -B tests/archive/unlisted_test.py $<TARGET_FILE:cairn> LABELS archive TIMEOUT 300)

@@ -1,5 +1,5 @@
-// cairn archive verify | accept: checks that a store's contents are whole, and accepts a loss that
-// cannot be repaired.
+// cairn archive verify | accept | prune: checks a store's contents, accepts a loss that cannot be
+// repaired, and deletes objects that belong to no topic.
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -11,11 +11,14 @@
 #include <vector>
 
 #include "apps/command.h"
+#include "apps/interactive.h"
 #include "apps/opened_store.h"
 #include "apps/report.h"
 #include "archive/chain_start.h"
+#include "backup/object_sequence.h"
 #include "backup/restore_plan.h"
 #include "backup/store_verify.h"
+#include "backup/unlisted_topics.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -31,15 +34,50 @@ struct VerifyFlags {
   OutputFormat output = OutputFormat::kText;
   std::string topic;  // "": all
   bool deep = false;
+  bool dry_run = false;
+  bool yes = false;
 };
 
-void PrintVerified(const archive::ChainVerifier& verifier) {
+using UnlistedTopics = std::vector<backup::UnlistedTopic>;
+
+absl::StatusOr<UnlistedTopics> SelectUnlisted(env::ObjectStore& store,
+                                              const std::vector<env::ObjectInfo>& objects,
+                                              const std::string& topic) {
+  CAIRN_ASSIGN_OR_RETURN(UnlistedTopics unlisted, backup::FindUnlistedTopics(store, objects));
+  if (!topic.empty()) std::erase_if(unlisted, [&](const auto& one) { return one.name != topic; });
+  return unlisted;
+}
+
+// `if_deletable` ends the line of a topic that need not be kept.
+void PrintUnlisted(const UnlistedTopics& unlisted, std::string_view if_deletable) {
+  for (const backup::UnlistedTopic& topic : unlisted) {
+    std::cout << "UNLISTED  " << Printable(topic.folder) << "  " << topic.objects.size()
+              << " objects  " << topic.bytes << " bytes  "
+              << (topic.kept_because.empty() ? if_deletable : "kept, because ")
+              << topic.kept_because << '\n';
+  }
+}
+
+VerifyJson UnlistedJson(const UnlistedTopics& unlisted) {
+  VerifyJson rows = VerifyJson::array();
+  for (const backup::UnlistedTopic& topic : unlisted) {
+    rows.push_back({{"folder", topic.folder},
+                    {"topic", topic.name},
+                    {"objects", topic.objects.size()},
+                    {"bytes", topic.bytes},
+                    {"kept_because", topic.kept_because}});
+  }
+  return rows;
+}
+
+void PrintVerified(const archive::ChainVerifier& verifier, const UnlistedTopics& unlisted) {
   for (const archive::VerifiedChain& chain : verifier.chains()) {
     std::cout << chain.place.topic << '/' << chain.place.partition << "  to offset " << chain.end
               << "  " << chain.objects << " objects  " << chain.bytes << " bytes";
     if (chain.skipped > 0) std::cout << "  " << chain.skipped << " offsets skipped";
     std::cout << '\n';
   }
+  PrintUnlisted(unlisted, "delete them with `cairn archive prune`");
   for (const std::string& finding : verifier.findings()) {
     std::cout << "WRONG  " << Printable(finding) << '\n';
   }
@@ -52,7 +90,7 @@ void PrintVerified(const archive::ChainVerifier& verifier) {
   }
 }
 
-void PrintVerifiedJson(const archive::ChainVerifier& verifier) {
+void PrintVerifiedJson(const archive::ChainVerifier& verifier, const UnlistedTopics& unlisted) {
   VerifyJson chains = VerifyJson::array();
   for (const archive::VerifiedChain& chain : verifier.chains()) {
     chains.push_back({{"folder", chain.place.folder},
@@ -67,7 +105,8 @@ void PrintVerifiedJson(const archive::ChainVerifier& verifier) {
   }
   std::cout << base::DumpJson(VerifyJson{{"whole", verifier.findings().empty()},
                                          {"partitions", std::move(chains)},
-                                         {"findings", verifier.findings()}})
+                                         {"findings", verifier.findings()},
+                                         {"unlisted", UnlistedJson(unlisted)}})
             << '\n';
 }
 
@@ -93,13 +132,22 @@ absl::Status CheckExpected(env::ObjectStore& store, const std::string& url,
 int Verify(const Chosen& chosen, const VerifyFlags& flags) {
   OpenedStore opened;
   if (absl::Status status = opened.Open(flags.store); !status.ok()) return Fail(chosen, status);
-  const auto verifier = backup::VerifyStore(opened.store(), "", flags.topic, flags.deep);
+  const auto objects = env::ListObjects(opened.store(), "", "");
+  if (!objects.ok()) return Fail(chosen, objects.status());
+  auto verifier = backup::VerifyObjects(opened.store(), *objects, flags.topic, flags.deep);
   if (!verifier.ok()) return Fail(chosen, verifier.status());
+  auto unlisted = SelectUnlisted(opened.store(), *objects, flags.topic);
+  if (absl::IsDataLoss(unlisted.status())) {
+    verifier->Find("cannot check for unlisted objects", base::StdView(unlisted.status().message()));
+    unlisted = UnlistedTopics();
+  }
+  if (!unlisted.ok()) return Fail(chosen, unlisted.status());
   if (verifier->chains().empty() && verifier->findings().empty()) {
     const absl::Status expected = CheckExpected(opened.store(), flags.store.url, flags.topic);
     if (!expected.ok()) return Fail(chosen, expected);
   }
-  flags.output == OutputFormat::kJson ? PrintVerifiedJson(*verifier) : PrintVerified(*verifier);
+  flags.output == OutputFormat::kJson ? PrintVerifiedJson(*verifier, *unlisted)
+                                      : PrintVerified(*verifier, *unlisted);
   return verifier->findings().empty() ? kDone : kFailed;
 }
 
@@ -142,6 +190,38 @@ int Accept(const Chosen& chosen, const VerifyFlags& flags) {
   return kDone;
 }
 
+absl::Status PruneUnlisted(const VerifyFlags& flags) {
+  OpenedStore opened;
+  CAIRN_RETURN_IF_ERROR(opened.Open(flags.store));
+  CAIRN_RETURN_IF_ERROR(CheckExpected(opened.store(), flags.store.url, ""));
+  CAIRN_ASSIGN_OR_RETURN(const auto objects, env::ListObjects(opened.store(), "", ""));
+  CAIRN_ASSIGN_OR_RETURN(const auto unlisted, SelectUnlisted(opened.store(), objects, flags.topic));
+  std::vector<env::ObjectInfo> deletable;
+  for (const backup::UnlistedTopic& topic : unlisted) {
+    if (topic.kept_because.empty())
+      deletable.insert(deletable.end(), topic.objects.begin(), topic.objects.end());
+  }
+  if (flags.output != OutputFormat::kJson) PrintUnlisted(unlisted, "to be deleted");
+  if (!flags.dry_run && !deletable.empty()) {
+    ClientFlags target;
+    target.address = flags.store.url;
+    target.output = flags.output;
+    CAIRN_RETURN_IF_ERROR(Confirm(base::StrCat("Permanently delete ", deletable.size(), " objects"),
+                                  target, flags.yes));
+    CAIRN_RETURN_IF_ERROR(backup::DeleteObjects(opened.store(), deletable));
+  }
+  if (flags.output == OutputFormat::kJson) {
+    std::cout << base::DumpJson(
+                     VerifyJson{{"deleted_objects", flags.dry_run ? 0 : deletable.size()},
+                                {"unlisted", UnlistedJson(unlisted)}})
+              << '\n';
+  } else {
+    std::cout << (flags.dry_run ? "would delete " : "deleted ") << WithCommas(deletable.size())
+              << " objects\n";
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 void AddArchiveVerifyCommands(CLI::App& archive, Chosen& chosen) {
@@ -166,6 +246,21 @@ void AddArchiveVerifyCommands(CLI::App& archive, Chosen& chosen) {
   AddOutputFlag(*accept, accepted->output);
   OnChosen(*accept, chosen, accepted->output,
            [&chosen, accepted] { return Accept(chosen, *accepted); });
+
+  auto pruned = std::make_shared<VerifyFlags>();
+  CLI::App* prune =
+      archive.add_subcommand("prune",
+                             "Permanently delete the objects that `cairn archive verify` reports "
+                             "as unlisted. Does not require a server");
+  prune->add_option("TOPIC", pruned->topic, "Limit the command to this topic");
+  prune->add_flag("--dry-run", pruned->dry_run, "Show what would be deleted");
+  AddYesFlag(*prune, pruned->yes);
+  AddStoreUrlFlags(*prune, pruned->store);
+  AddOutputFlag(*prune, pruned->output);
+  OnChosen(*prune, chosen, pruned->output, [&chosen, pruned]() -> int {
+    const absl::Status status = PruneUnlisted(*pruned);
+    return status.ok() ? kDone : Fail(chosen, status);
+  });
 }
 
 }  // namespace cairn::apps

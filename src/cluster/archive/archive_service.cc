@@ -63,6 +63,10 @@ ArchiveService::ArchiveService(Dependencies dependencies)
                 events(EventLevel::kWarn, "archive's topics not up to date",
                        {{"error", std::string(status.message())}});
               }})),
+      registrar_(std::make_shared<TopicRegistrar>(TopicRegistrar::Dependencies{
+          .store = dependencies_.store,
+          .clock = dependencies_.clock,
+          .metadata = [node = dependencies_.node] { return node->metadata(); }})),
       trimmer_(std::make_shared<DiskTrimmer>(
           DiskTrimmer::Dependencies{.store = dependencies_.store,
                                     .clock = dependencies_.clock,
@@ -405,7 +409,10 @@ ArchiveService::Work ArchiveService::MakeWork(
       .loop = loop,
       .reader = shard.reader != nullptr ? shard.reader : shard.disk,
       .producers = broker::ContinueProducers,
-      .prove_lead = prove_lead};
+      .prove_lead = prove_lead,
+      .list_topic = [registrar = registrar_.get(), id = spec.topic.id](TopicRegistrar::Done done) {
+        registrar->Register(id, std::move(done));
+      }};
   const archive::Archiver::Options chain{.chain = {.cluster = cluster,
                                                    .topic = spec.topic.name,
                                                    .topic_id = spec.topic.id,
@@ -414,6 +421,7 @@ ArchiveService::Work ArchiveService::MakeWork(
                                          .node = dependencies_.node->id(),
                                          .delay_ms = dependencies_.delay_ms};
   return {.hosted = hosted,
+          .topic_id = spec.topic.id,
           .archiver = std::make_shared<archive::Archiver>(with, chain),
           .retention = std::make_shared<archive::ChainRetention>(
               archive::ChainRetention::Dependencies{.store = dependencies_.store,
@@ -491,6 +499,7 @@ void ArchiveService::WriteDue() {
   if (scope_.stopped() || !IsReady()) return;
   std::vector<std::pair<int64_t, GroupId>> due;
   for (const auto& [group, work] : work_) {
+    if (work.archiver->awaits_first_upload() && registrar_->IsThrottled(work.topic_id)) continue;
     if (work.archiver->IsDue()) due.emplace_back(work.archiver->waiting_since_ms(), group);
   }
   std::ranges::sort(due);

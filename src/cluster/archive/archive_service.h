@@ -29,6 +29,7 @@
 #include "cluster/archive/archive_status.h"
 #include "cluster/archive/disk_trimmer.h"
 #include "cluster/archive/topic_list_writer.h"
+#include "cluster/archive/topic_registrar.h"
 #include "cluster/node/events.h"
 #include "env/clock.h"
 #include "env/executor.h"
@@ -98,6 +99,7 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   };
   struct Work {
     std::weak_ptr<const broker::HostedReplica> hosted;
+    base::Uuid topic_id;
     std::shared_ptr<archive::Archiver> archiver;
     std::shared_ptr<archive::ChainRetention> retention;  // shared with requests to the store
     std::shared_ptr<archive::BaseWriter> bases;          // likewise
@@ -153,6 +155,7 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   ArchiveStatus totals_;
   // Shared with running requests to the store.
   std::shared_ptr<TopicListWriter> topics_;
+  std::shared_ptr<TopicRegistrar> registrar_;
   std::shared_ptr<DiskTrimmer> trimmer_;
   const std::shared_ptr<ArchiveReads> reads_;  // shared with the node
 

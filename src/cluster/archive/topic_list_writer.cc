@@ -1,9 +1,11 @@
 #include "cluster/archive/topic_list_writer.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "archive/chain_base.h"
+#include "archive/concurrent_requests.h"
 #include "archive/object_names.h"
 #include "broker/topic_setting_table.h"
 #include "cluster/plan/metadata.h"
@@ -14,7 +16,6 @@ namespace {
 constexpr int64_t kWriteEveryMs = 60'000;
 // How long a deleted topic can be restored.
 constexpr int64_t kKeepDeletedMs = 7 * 86'400'000LL;
-constexpr size_t kRemovedAtATime = 100;
 constexpr int64_t kRemoveAgainMs = 3'600'000;  // when the store refuses
 
 // Returns the next folder of a deleted topic to remove, or "" after the last. The order is: chains,
@@ -24,6 +25,20 @@ std::string FolderBehind(std::string_view folder) {
   if (!bases.empty()) return bases;
   return archive::MovedName(folder, archive::kBasesFolder, archive::kStartsFolder);
 }
+
+// Whether `confirmed` proves that nobody needs the objects of the deleted `topic` in `folder`. The
+// list accounts for the topics before `next_listed`. A later one may have been restored from it.
+bool IsUnneeded(const Metadata& confirmed, TopicNumber next_listed,
+                const archive::ArchivedTopic& topic, const std::string& folder) {
+  for (TopicNumber number = next_listed; number < confirmed.next_topic; ++number) {
+    const Topic* const newer = confirmed.FindTopic(number);
+    if (newer == nullptr || newer->restored_from == folder) return false;
+  }
+  const Topic* const holder = confirmed.FindTopic(TopicNumber(topic.number));
+  return holder == nullptr || holder->id != topic.id;
+}
+
+}  // namespace
 
 archive::ArchivedTopic ToArchived(const Topic& topic) {
   archive::ArchivedTopic archived{.number = topic.number.value(),
@@ -46,8 +61,6 @@ archive::ArchivedTopic ToArchived(const Topic& topic) {
   return archived;
 }
 
-}  // namespace
-
 void TopicListWriter::Look() {
   auto view = dependencies_.metadata();
   if (view == nullptr) {
@@ -56,9 +69,9 @@ void TopicListWriter::Look() {
     removal_ = absl::OkStatus();
     return;
   }
-  if (busy_ || (NowMs() < next_ms_ && !flushes_next_)) return;
-  flushes_next_ = false;
-  if (view == written_) return RemoveDeleted();
+  if (busy_) return;
+  const bool may_write = std::exchange(flushes_next_, false) || NowMs() >= next_ms_;
+  if (!may_write || (view == written_ && emptied_.empty())) return RemoveDeleted();
   busy_ = true;
   if (last_) return Write(std::move(view));
   archive::FindTopicList(
@@ -85,10 +98,18 @@ void TopicListWriter::Write(std::shared_ptr<const MetadataView> view) {
   }
   const int64_t now_ms = dependencies_.clock->WallMs();
   next.list.Update(std::move(topics), archive::TopicList::Given::kAll, now_ms);
+  // This stops a TopicRegistrar with outdated metadata from adding a topic that was deleted. If one
+  // has already done so, the write conflicts, and the next attempt marks the topic as deleted.
+  next.list.next_number =
+      std::max<uint64_t>(next.list.next_number, view->metadata.next_topic.value());
+  std::erase_if(next.list.topics, [this](const archive::ArchivedTopic& topic) {
+    return topic.deleted_ms && emptied_.contains(topic.id);
+  });
   if (next.list == last_->list) {
     written_ = std::move(view);
+    emptied_.clear();
     busy_ = false;
-    return;
+    return RemoveDeleted();
   }
   Put(std::move(next), std::move(view));
 }
@@ -101,67 +122,60 @@ void TopicListWriter::Put(archive::StoredTopicList next, std::shared_ptr<const M
         self->last_ = std::move(next);
         self->written_ = std::move(view);
         self->next_ms_ = self->NowMs() + kWriteEveryMs;
-        self->busy_ = false;
+        self->emptied_.clear();
+        self->Continue();
       });
 }
 
 void TopicListWriter::RemoveDeleted() {
   const std::optional<int64_t> now_ms = dependencies_.clock->ExpiryMs();
-  if (!now_ms || NowMs() < next_removal_ms_) return;
-  const archive::ArchivedTopic* const topic =
-      last_->list.FindDeletedBefore(*now_ms - kKeepDeletedMs, written_->metadata.cluster_id);
+  if (!last_ || written_ == nullptr || !now_ms || NowMs() < next_removal_ms_) return;
+  const archive::ArchivedTopic* const topic = last_->list.FindDeletedBefore(
+      *now_ms - kKeepDeletedMs, written_->metadata.cluster_id, emptied_);
   if (topic == nullptr) return;
   busy_ = true;
-  // A topic that was restored meanwhile may need these objects.
   dependencies_.confirm(
-      [self = shared_from_this(), applied = written_->applied, id = topic->id,
+      [self = shared_from_this(), next_listed = written_->metadata.next_topic, deleted = *topic,
        folder = archive::TopicFolder(written_->metadata.cluster_id, topic->folder())](
           const MetadataGate::View& confirmed) {
-        if (confirmed->applied == applied) return self->RemoveFolder(folder, id);
+        if (IsUnneeded(confirmed->metadata, next_listed, deleted, folder))
+          return self->RemoveFolder(folder, deleted.id);
         self->busy_ = false;
       });
 }
 
 void TopicListWriter::RemoveFolder(std::string folder, const base::Uuid& topic) {
   std::string listed = folder;
-  dependencies_.store->List(std::move(listed), "", kRemovedAtATime,
+  dependencies_.store->List(std::move(listed), "", env::kMaxListedObjects,
                             [self = shared_from_this(), folder = std::move(folder),
                              topic](absl::StatusOr<std::vector<env::ObjectInfo>> objects) {
                               if (!objects.ok()) return self->FailToRemove(objects.status());
                               if (!objects->empty())
                                 return self->RemoveObjects(*std::move(objects));
                               std::string next = FolderBehind(folder);
-                              next.empty() ? self->Forget(topic)
-                                           : self->RemoveFolder(std::move(next), topic);
+                              if (!next.empty()) return self->RemoveFolder(std::move(next), topic);
+                              self->emptied_.insert(topic);
+                              self->Continue();
                             });
 }
 
-void TopicListWriter::Forget(const base::Uuid& topic) {
-  if (!last_ || written_ == nullptr) {  // another node takes over
-    busy_ = false;
-    return;
-  }
-  archive::StoredTopicList next = *last_;
-  ++next.number;
-  std::erase_if(next.list.topics, [&](const auto& one) { return one.id == topic; });
-  Put(std::move(next), written_);
+void TopicListWriter::RemoveObjects(std::vector<env::ObjectInfo> objects) {
+  const size_t count = objects.size();
+  archive::RequestEach(
+      count,
+      [store = dependencies_.store, all = std::move(objects)](size_t i, archive::RequestDone done) {
+        store->Delete(all[i].name, std::move(done));
+      },
+      [self = shared_from_this()](const absl::Status& status) {
+        if (!status.ok()) return self->FailToRemove(status);
+        self->removal_ = absl::OkStatus();
+        self->Continue();
+      });
 }
 
-// Removes these objects one by one. The next Look lists the remaining objects.
-void TopicListWriter::RemoveObjects(std::vector<env::ObjectInfo> objects) {
-  if (objects.empty()) {
-    busy_ = false;
-    return;
-  }
-  std::string name = std::move(objects.back().name);
-  objects.pop_back();
-  dependencies_.store->Delete(std::move(name),
-                              [self = shared_from_this(),
-                               objects = std::move(objects)](const absl::Status& status) mutable {
-                                if (!status.ok()) return self->FailToRemove(status);
-                                self->removal_ = absl::OkStatus();
-                                self->RemoveObjects(std::move(objects));
-                              });
+void TopicListWriter::Continue() {
+  busy_ = false;
+  Look();
 }
 
 void TopicListWriter::FailToRemove(const absl::Status& status) {
@@ -175,7 +189,7 @@ void TopicListWriter::Fail(const absl::Status& status) {
   busy_ = false;
   last_.reset();  // the write may have succeeded, or another node's
   written_.reset();
-  if (absl::IsAlreadyExists(status)) return;
+  if (absl::IsAlreadyExists(status)) return Flush();
   next_ms_ = NowMs() + kWriteEveryMs;
   dependencies_.on_failure(status);
 }

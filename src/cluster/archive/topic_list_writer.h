@@ -12,6 +12,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,8 @@
 #include "env/object_store.h"
 
 namespace cairn::cluster {
+
+archive::ArchivedTopic ToArchived(const Topic& topic);
 
 class TopicListWriter : public std::enable_shared_from_this<TopicListWriter> {
  public:
@@ -56,10 +59,10 @@ class TopicListWriter : public std::enable_shared_from_this<TopicListWriter> {
   void Write(std::shared_ptr<const MetadataView> view);
   void Put(archive::StoredTopicList next, std::shared_ptr<const MetadataView> view);
   void RemoveDeleted();
-  // Removes the remaining objects of a deleted topic, and then its entry in the list.
+  // Removes a page of the objects of a deleted topic, or records that it has none left.
   void RemoveFolder(std::string folder, const base::Uuid& topic);
-  void Forget(const base::Uuid& topic);
   void RemoveObjects(std::vector<env::ObjectInfo> objects);
+  void Continue();
   void FailToRemove(const absl::Status& status);
   void Fail(const absl::Status& status);
 
@@ -69,6 +72,7 @@ class TopicListWriter : public std::enable_shared_from_this<TopicListWriter> {
   bool flushes_next_ = false;  // regardless of next_ms_
   int64_t next_removal_ms_ = 0;
   absl::Status removal_;
+  std::set<base::Uuid> emptied_;  // deleted topics without objects, which the next list omits
   std::optional<archive::StoredTopicList> last_;  // absent: read it from the store
   // The metadata that `last_` was made from. An unchanged view needs no comparison.
   std::shared_ptr<const MetadataView> written_;

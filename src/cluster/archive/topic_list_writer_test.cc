@@ -5,6 +5,7 @@
 #include <string>
 
 #include "archive/object_names.h"
+#include "cluster/archive/topic_registrar.h"
 #include "env/sim/sim_executor.h"
 #include "env/sim/sim_object_store.h"
 
@@ -16,16 +17,34 @@ constexpr int64_t kSecondNs = 1'000'000'000;
 class TopicListWriterTest : public testing::Test {
  protected:
   // The metadata with one more topic.
-  void AddTopic(const std::string& name) {
+  void AddTopic(const std::string& name, const std::string& restored_from = "") {
     auto next = std::make_shared<MetadataView>(*view_);
-    const uint64_t number = next->metadata.topics.size() + 1;
+    const uint64_t number = next->metadata.next_topic.value();
     next->metadata.topics.Set(TopicNumber(number), {.number = TopicNumber(number),
                                                     .name = name,
                                                     .id = base::Uuid::FromRandom(number, 1),
-                                                    .partitions = {{}, {}}});
+                                                    .partitions = {{}, {}},
+                                                    .restored_from = restored_from});
     next->metadata.next_topic = TopicNumber(number + 1);
     view_ = std::move(next);
   }
+  void DeleteTopic(uint64_t number) {
+    auto next = std::make_shared<MetadataView>(*view_);
+    next->metadata.topics.erase(TopicNumber(number));
+    view_ = std::move(next);
+  }
+  std::shared_ptr<TopicRegistrar> RegistrarWith(const std::shared_ptr<const MetadataView>& view) {
+    return std::make_shared<TopicRegistrar>(
+        TopicRegistrar::Dependencies{&store_, &clock_, [&view] { return view; }});
+  }
+  absl::Status Register(TopicRegistrar& registrar, uint64_t number) {
+    absl::Status result = absl::UnknownError("no response");
+    registrar.Register(base::Uuid::FromRandom(number, 1),
+                       [&](const auto& status) { result = status; });
+    executor_.RunFor(kSecondNs / 10);
+    return result;
+  }
+  void PassAWeek() { clock_.SetWallMs(clock_.WallMs() + 7 * 86'400'000LL); }
   void LookFor(int seconds) {
     for (int i = 0; i < seconds; ++i) {
       writer_->Look();
@@ -121,7 +140,7 @@ TEST_F(TopicListWriterTest, RemovesWhatWasDeletedAWeekAgo) {
   AddTopic("logs");
   LookFor(1);
   const base::Uuid cluster = view_->metadata.cluster_id;
-  constexpr size_t kObjects = 250;  // more than are removed at a time
+  constexpr size_t kObjects = 1'250;  // more than are removed at a time
   for (size_t i = 0; i < kObjects; ++i) {
     for (const char* topic : {"orders~1", "logs~2", "orders~11"}) {
       store_.Put(
@@ -129,9 +148,7 @@ TEST_F(TopicListWriterTest, RemovesWhatWasDeletedAWeekAgo) {
           env::PutMode::kCreate, [](const auto&) {});
     }
   }
-  auto without = std::make_shared<MetadataView>(*view_);
-  without->metadata.topics.erase(TopicNumber(1));
-  view_ = std::move(without);
+  DeleteTopic(1);
   constexpr int64_t kDayMs = 86'400'000;
   LookFor(70);
   clock_.SetWallMs(clock_.WallMs() + 6 * kDayMs);
@@ -145,6 +162,79 @@ TEST_F(TopicListWriterTest, RemovesWhatWasDeletedAWeekAgo) {
   EXPECT_EQ(Stored().list.Find("orders"), nullptr);
   EXPECT_EQ(store_.Objects().size(), 2 * kObjects + Stored().number);
   EXPECT_EQ(failures_, 0);
+}
+
+TEST_F(TopicListWriterTest, ATopicThatLivesBetweenTwoWritesIsListedAsDeleted) {
+  AddTopic("orders");
+  LookFor(1);
+  AddTopic("scratch");
+  EXPECT_EQ(Register(*RegistrarWith(view_), 2), absl::OkStatus());
+  DeleteTopic(2);
+  LookFor(70);
+  ASSERT_NE(Stored().list.Find("scratch"), nullptr);
+  EXPECT_TRUE(Stored().list.Find("scratch")->deleted_ms.has_value());
+}
+
+TEST_F(TopicListWriterTest, OutdatedMetadataDoesNotListADeletedTopic) {
+  AddTopic("scratch");
+  const auto outdated = view_;
+  DeleteTopic(1);
+  LookFor(1);
+  EXPECT_TRUE(absl::IsUnavailable(Register(*RegistrarWith(outdated), 1)));
+  EXPECT_EQ(Stored().list.Find("scratch"), nullptr);
+}
+
+TEST_F(TopicListWriterTest, RacingLeadersWriteOneList) {
+  AddTopic("orders");
+  RegistrarWith(view_)->Register(base::Uuid::FromRandom(1, 1), [](const auto&) {});
+  EXPECT_EQ(Register(*RegistrarWith(view_), 1), absl::OkStatus());
+  EXPECT_EQ(Stored().number, 1);
+}
+
+TEST_F(TopicListWriterTest, AStreamOfNewTopicsIsThrottled) {
+  const auto registrar = RegistrarWith(view_);
+  for (uint64_t number = 1; number <= 11; ++number) {
+    AddTopic("t" + std::to_string(number));
+    EXPECT_EQ(Register(*registrar, number), absl::OkStatus());
+  }
+  EXPECT_FALSE(registrar->IsThrottled(base::Uuid::FromRandom(11, 1)));
+  EXPECT_TRUE(registrar->IsThrottled(base::Uuid::FromRandom(12, 1)));
+  executor_.RunFor(10 * kSecondNs);
+  EXPECT_FALSE(registrar->IsThrottled(base::Uuid::FromRandom(12, 1)));
+}
+
+TEST_F(TopicListWriterTest, ForgetsManyDeletedTopicsAtOnceButOnlyAfterTheirObjects) {
+  constexpr uint64_t kTopics = 1'100;
+  for (uint64_t i = 1; i <= kTopics; ++i) AddTopic("t" + std::to_string(i));
+  LookFor(1);
+  for (const archive::ArchivedTopic& topic : Stored().list.topics) {
+    store_.Put(archive::TopicFolder(view_->metadata.cluster_id, topic.folder()) + "0/0", {},
+               env::PutMode::kCreate, [](const auto&) {});
+    DeleteTopic(topic.number);
+  }
+  LookFor(70);
+  store_.SetDeleteFailure(absl::PermissionDeniedError("AccessDenied"));
+  PassAWeek();
+  LookFor(70);
+  EXPECT_EQ(Stored().list.topics.size(), kTopics);
+  store_.SetDeleteFailure(absl::OkStatus());
+  executor_.RunFor(3'600 * kSecondNs);
+  LookFor(70);
+  EXPECT_TRUE(Stored().list.topics.empty());
+  EXPECT_EQ(store_.Objects().size(), Stored().number);
+}
+
+TEST_F(TopicListWriterTest, KeepsTheObjectsOfATopicThatWasRestoredSinceTheLastList) {
+  AddTopic("orders");
+  LookFor(1);
+  const std::string folder = archive::TopicFolder(view_->metadata.cluster_id, "orders~1");
+  store_.Put(folder + "0/0", {}, env::PutMode::kCreate, [](const auto&) {});
+  DeleteTopic(1);
+  LookFor(70);
+  AddTopic("restored", folder);
+  PassAWeek();
+  LookFor(130);
+  EXPECT_TRUE(store_.Objects().contains(folder + "0/0"));
 }
 
 TEST_F(TopicListWriterTest, WhoIsNotTheControllerWritesNothing) {

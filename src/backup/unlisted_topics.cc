@@ -1,0 +1,128 @@
+#include "backup/unlisted_topics.h"
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "archive/object_names.h"
+#include "archive/topic_list.h"
+#include "backup/object_sequence.h"
+#include "base/status_macros.h"
+#include "env/waiting.h"
+
+namespace cairn::backup {
+namespace {
+
+// `cairn restore` writes a topic's links before it creates the topic, and uses its own clock.
+constexpr int64_t kRestoreMarginMs = 86'400'000;
+
+// The archive::TopicFolder of an object, a base or a start marker; "" for any other name.
+std::string TopicFolderOf(std::string_view name) {
+  const size_t slash = name.find('/');
+  if (slash == std::string_view::npos) return "";
+  for (const std::string_view kind :
+       {archive::kChainsFolder, archive::kStartsFolder, archive::kBasesFolder}) {
+    const size_t end = name.find('/', slash + kind.size());
+    if (!name.substr(slash).starts_with(kind) || end == std::string_view::npos) continue;
+    std::string folder = archive::MovedName(name.substr(0, end + 1), kind, archive::kChainsFolder);
+    if (archive::IsTopicFolder(folder)) return folder;
+  }
+  return "";
+}
+
+class UnlistedSearch {
+ public:
+  explicit UnlistedSearch(env::ObjectStore& store) : store_(store) {}
+
+  absl::Status Add(const env::ObjectInfo& object) {
+    const std::string folder = TopicFolderOf(object.name);
+    if (folder.empty()) return absl::OkStatus();
+    CAIRN_RETURN_IF_ERROR(ListOf(folder).status());
+    if (listed_.contains(folder)) return absl::OkStatus();
+    UnlistedTopic& topic = unlisted_[folder];
+    topic.objects.push_back(object);
+    topic.bytes += object.size_bytes;
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<std::vector<UnlistedTopic>> Finish() {
+    std::vector<UnlistedTopic> topics;
+    for (auto& [folder, topic] : unlisted_) {
+      topic.folder = folder;
+      topic.name = archive::ParseChainPlace(folder + "0/")->topic;
+      CAIRN_ASSIGN_OR_RETURN(const bool is_gone, IsOlderThanList(topic));
+      if (!is_gone) topic.kept_because = "the topic may be newer than the topic list";
+      topics.push_back(std::move(topic));
+    }
+    for (UnlistedTopic& topic : topics) {
+      if (origins_.contains(topic.folder)) topic.kept_because = "a restored topic refers to them";
+    }
+    return topics;
+  }
+
+ private:
+  // Reads the list of the folder's cluster once.
+  absl::StatusOr<const archive::StoredTopicList*> ListOf(const std::string& folder) {
+    CAIRN_ASSIGN_OR_RETURN(const base::Uuid cluster,
+                           base::Uuid::Parse(folder.substr(0, folder.find('/'))));
+    if (const auto known = lists_.find(cluster); known != lists_.end()) return &known->second;
+    using Found = absl::StatusOr<archive::StoredTopicList>;
+    CAIRN_ASSIGN_OR_RETURN(archive::StoredTopicList stored, env::Await<Found>([&](auto done) {
+                             archive::FindTopicList(store_, cluster, std::move(done));
+                           }));
+    for (const archive::ArchivedTopic& topic : stored.list.topics) {
+      listed_.insert(archive::TopicFolder(cluster, topic.folder()));
+      origins_.insert(topic.restored_from);
+    }
+    return &lists_.emplace(cluster, std::move(stored)).first->second;
+  }
+
+  // Also records the folders to which the topic is linked.
+  absl::StatusOr<bool> IsOlderThanList(const UnlistedTopic& topic) {
+    CAIRN_ASSIGN_OR_RETURN(const archive::StoredTopicList* const stored, ListOf(topic.folder));
+    if (!archive::IsRestoredFolder(topic.folder)) {
+      const size_t digits = topic.folder.rfind('~') + 1;
+      uint64_t number = 0;
+      return stored->number > 0 &&
+             absl::SimpleAtoi(topic.folder.substr(digits, topic.folder.size() - digits - 1),
+                              &number) &&
+             number < stored->list.next_number;
+    }
+    // The folder of a restored topic has no number, so the age of its chains decides.
+    std::set<std::string> chains;
+    std::vector<env::ObjectInfo> first_objects;
+    for (const env::ObjectInfo& object : topic.objects) {
+      const auto place = archive::ParseChainPlace(object.name);
+      if (place && chains.insert(place->folder).second) first_objects.push_back(object);
+    }
+    bool is_older = stored->number > 0;
+    ObjectSequence tails(store_, first_objects, ObjectSequence::Extent::kTail);
+    for (size_t i = 0; i < first_objects.size(); ++i) {
+      CAIRN_ASSIGN_OR_RETURN(const archive::ObjectTail tail, tails.NextTail());
+      origins_.insert(TopicFolderOf(tail.summary.origin));
+      is_older = is_older && tail.summary.written_ms < stored->written_ms - kRestoreMarginMs;
+    }
+    return is_older;
+  }
+
+  env::ObjectStore& store_;
+  std::map<base::Uuid, archive::StoredTopicList> lists_;  // by cluster
+  // The keys of these three are topic folders.
+  std::set<std::string> listed_;
+  std::set<std::string> origins_;
+  std::map<std::string, UnlistedTopic> unlisted_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::vector<UnlistedTopic>> FindUnlistedTopics(
+    env::ObjectStore& store, const std::vector<env::ObjectInfo>& objects) {
+  UnlistedSearch search(store);
+  for (const env::ObjectInfo& object : objects) CAIRN_RETURN_IF_ERROR(search.Add(object));
+  return search.Finish();
+}
+
+}  // namespace cairn::backup
