@@ -6,15 +6,6 @@
 
 namespace cairn::operations {
 
-absl::Status AuthorizeSchemaTopicAppend(const cluster::Node& node, const Guard& guard,
-                                        std::string_view topic, Appender appender) {
-  if (topic != broker::kSchemasTopic) return absl::OkStatus();
-  CAIRN_ASSIGN_OR_RETURN(const broker::TopicInfo info, node.DescribeTopic(topic));
-  if (!broker::IsWrittenByRegistry(topic, info.settings)) return absl::OkStatus();
-  if (appender == Appender::kProducer) return broker::SchemaTopicHasWriter();
-  return guard.Check(kAdministerSchemas, {});
-}
-
 absl::Status AuthorizeSchemaTopicChange(const Context& context, std::string_view topic,
                                         const broker::TopicSettingsChange& change) {
   if (topic != broker::kSchemasTopic) return absl::OkStatus();

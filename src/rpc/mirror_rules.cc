@@ -7,10 +7,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "broker/batch_rules.h"
-#include "operations/schema_topic_access.h"
 #include "operations/topic_changes.h"
-#include "rpc/produce_codec.h"
 
 namespace cairn::rpc {
 namespace {
@@ -76,31 +73,6 @@ void WriteMirror(const broker::TopicMirror& mirror, v1::TopicMirror& to) {
   if (mirror.back_producer_id >= 0) to.set_back_producer_id(mirror.back_producer_id);
   to.set_epoch(mirror.epoch);
   to.set_keeps_all(mirror.keeps_all);
-}
-
-absl::Status CheckMirrorAppend(const ServiceContext& context, const CallReport& report,
-                               const logapi::v1::ProduceRequest& request) {
-  const std::string_view name = TopicName(request.topic());
-  if (request.mirror().empty()) {
-    using operations::Appender;
-    CAIRN_RETURN_IF_ERROR(AuthorizeSchemaTopicAppend(
-        context.node, report, name,
-        request.has_expected_offset() ? Appender::kCopier : Appender::kProducer));
-    if (!request.has_expected_offset()) return absl::OkStatus();
-  }
-  const auto view = context.node.metadata();
-  const cluster::Topic* const topic = view->metadata.FindTopic(name);
-  if (topic == nullptr) return absl::UnavailableError("the topic has just changed; try again");
-  const bool read_only = topic->settings.mirror.is_read_only();
-  if (request.mirror().empty()) return read_only ? broker::TopicIsMirror() : absl::OkStatus();
-  // Only a denial belongs in the audit log: a mirror sends many requests.
-  CAIRN_RETURN_IF_ERROR(report.Require(operations::kProduceAsMirror, {.name = name}));
-  if (read_only && request.mirror() == topic->id.ToString()) return absl::OkStatus();
-  return base::MakeError(
-      absl::StatusCode::kFailedPrecondition,
-      base::StrCat("topic \"", name, "\" ",
-                   read_only ? "was deleted and created again" : "is not a read-only mirror topic"),
-      base::reason::kNotAMirror);
 }
 
 void MirrorsService::AddTo(Methods& methods) {

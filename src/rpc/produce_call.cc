@@ -3,9 +3,8 @@
 #include <memory>
 #include <utility>
 
-#include "groups/groups_topic.h"
+#include "rpc/append_call.h"
 #include "rpc/message_codec.h"
-#include "rpc/mirror_rules.h"
 #include "rpc/produce_codec.h"
 
 namespace cairn::rpc {
@@ -43,15 +42,19 @@ class ProduceCall final : public CallEvents {
     if (absl::Status may = report_.Check(operations::kProduce, {request.topic()}); !may.ok()) {
       return End(std::move(may));
     }
-    if (absl::Status may = groups::CheckMayWrite(context_.broker, topic); !may.ok()) {
-      return End(std::move(may));
-    }
     auto found = context_.broker.FindPartition(topic, PartitionId(request.partition()));
     if (!found.ok()) return End(found.status());
     partition_ = *std::move(found);
-    if (absl::Status may = CheckMirrorAppend(context_, report_, request); !may.ok()) {
+    if (absl::Status may = AuthorizeAppend(context_.node, report_, AppendOf(request)); !may.ok()) {
       return End(std::move(may));
     }
+    if (operations::IsReadyToAppend(context_.node)) return Store(request);
+    DeferAppend(context_, [this, deferred = std::move(request)](absl::Status ready) mutable {
+      ready.ok() ? Store(deferred) : End(std::move(ready));
+    });
+  }
+
+  void Store(logapi::v1::ProduceRequest& request) {
     auto input = ReadProduceRequest(request, context_.clock.WallMs());
     if (!input.ok()) return End(input.status());
     if (report_.span().sampled()) {

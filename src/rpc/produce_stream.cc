@@ -10,9 +10,8 @@
 #include "base/error_info.h"
 #include "base/trace_context.h"
 #include "broker/topic.h"
-#include "groups/groups_topic.h"
+#include "rpc/append_call.h"
 #include "rpc/limits.h"
-#include "rpc/mirror_rules.h"
 #include "rpc/produce_codec.h"
 #include "rpc/stepped_stream.h"
 #include "rpc/stream_call.h"
@@ -42,7 +41,8 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
   void Start() {
     report_.Opened();
     Register();
-    Advance([] {});
+    operations::WhenReadyToAppend(context_.node, context_.timers,
+                                  [self = shared_from_this()] { self->StartReading(); });
   }
 
   void OnReadDone(bool ok) override {
@@ -87,6 +87,10 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
     std::optional<absl::StatusOr<broker::ProduceResult>> answer;
     std::unique_ptr<RequestSpan> span;  // null: not traced
   };
+
+  void StartReading() {
+    Advance([this]() CAIRN_REQUIRES(mutex_) { may_read_ = true; });
+  }
 
   // Takes the request that was read into request_. Only one read is pending at a time, so its
   // handler owns request_, partition_ and the partition's name.
@@ -177,7 +181,8 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
 
   absl::StatusOr<ProduceInput> ReadRequest(const RequestSpan* span) {
     if (absl::Status found = FindPartition(span); !found.ok()) return found;
-    if (absl::Status may = CheckMirrorAppend(context_, report_, request_); !may.ok()) return may;
+    if (absl::Status may = AuthorizeAppend(context_.node, report_, AppendOf(request_)); !may.ok())
+      return may;
     return ReadProduceRequest(request_, context_.clock.WallMs());
   }
 
@@ -199,7 +204,6 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
       return may;
     }
     security_version_ = security_version;
-    if (absl::Status may = groups::CheckMayWrite(context_.broker, topic); !may.ok()) return may;
     auto found = context_.broker.FindPartition(topic, id);
     if (!found.ok()) return found.status();
     partition_ = *std::move(found);
@@ -253,7 +257,7 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
         work.write = true;
       }
     }
-    if (!reading_ && !reads_done_ && !draining_ && !failed_ && !broken_ &&
+    if (may_read_ && !reading_ && !reads_done_ && !draining_ && !failed_ && !broken_ &&
         slots_.size() < kMaxInFlightRequests && bytes_in_flight_ < kMaxInFlightBytes &&
         (slots_.empty() || !context_.IsCrowded())) {  // with slots, an answer brings us here again
       reading_ = true;
@@ -300,6 +304,7 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
   size_t bytes_in_flight_ CAIRN_GUARDED_BY(mutex_) = 0;
   bool reading_ CAIRN_GUARDED_BY(mutex_) =
       false;  // a read is pending, or its request being accepted
+  bool may_read_ CAIRN_GUARDED_BY(mutex_) = false;  // the node is ready to append
   bool reads_done_ CAIRN_GUARDED_BY(mutex_) = false;
   bool failed_ CAIRN_GUARDED_BY(mutex_) =
       false;  // an error that ends the stream waits among the slots

@@ -182,8 +182,6 @@ TEST_F(ProduceTest, RefusesBadRequestsWithAReasonAndStoresNothing) {
        batch_of([](ProduceRequest& r) { r.set_codec(logapi::v1::CODEC_ZSTD); }),
        base::reason::kMalformedBatch},
   };
-  // A node trusts its clock, and judges producers' timestamps, only after it has checked the clock.
-  ASSERT_TRUE(Await([&] { return server_->node().clock().ExpiryMs().has_value(); }));
   for (const auto& c : cases) {
     const auto response = Produce(c.request);
     EXPECT_EQ(response.status().code(), absl::StatusCode::kInvalidArgument)

@@ -24,7 +24,7 @@
 #include "kafka_rpc/limits.h"
 #include "kafka_rpc/records/target.h"
 #include "kafka_rpc/transactions/transactional_requests.h"
-#include "operations/schema_topic_access.h"
+#include "operations/append.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -150,6 +150,12 @@ class Production : public std::enable_shared_from_this<Production> {
     if (target.partition != nullptr) place.order = BatchOrder::Identify(target.group, records);
     const bool is_oldest =
         place.order && call_->batch_order().Begin(*place.order, call_->start_ns());
+    if (target.partition != nullptr) {
+      const absl::Status permitted =
+          operations::AuthorizeAppend(services_.node, call_->client(), {place.topic, appender_});
+      if (!permitted.ok())
+        return Refuse(place, {CodeOf(permitted), std::string(permitted.message())});
+    }
     // A producer continues its sequence when the partition has forgotten it, or the topic was
     // created again. With KIP-890, each transaction begins at sequence 0.
     const bool begins_at_0 = transaction_ != 0 && call_->header().version >= kFirstVersionThatAdds;
@@ -203,13 +209,8 @@ class Production : public std::enable_shared_from_this<Production> {
   }
 
   void Store(const Target& target, log::Batch batch, Place place) {
-    const bool is_mirror = call_->header().client_id == broker::kMirrorClientId;
-    const absl::Status permitted = AuthorizeSchemaTopicAppend(
-        services_.node, call_->client(), place.topic,
-        is_mirror ? operations::Appender::kCopier : operations::Appender::kProducer);
-    if (!permitted.ok())
-      return Refuse(place, {CodeOf(permitted), std::string(permitted.message())});
-    batch.is_copy = is_mirror && call_->client().May(operations::kProduceAsMirror, place.topic);
+    batch.is_copy = appender_ == operations::Appender::kKafkaMirror &&
+                    call_->client().May(operations::kProduceAsMirror, place.topic);
     if (batch.transaction.role != log::TransactionRole::kNone) {
       if (!request_.transaction) {
         return Refuse(place, {ErrorCode::kTransactionNotPermitted,
@@ -321,6 +322,9 @@ class Production : public std::enable_shared_from_this<Production> {
 
   const Services& services_;
   const CallPtr call_;
+  const operations::Appender appender_ = call_->header().client_id == broker::kMirrorClientId
+                                             ? operations::Appender::kKafkaMirror
+                                             : operations::Appender::kProducer;
   const std::shared_ptr<const TopicNames> names_;  // shared with all who asked for them
   const ProduceRequest request_;
   ProduceResponse response_;
@@ -438,16 +442,13 @@ void VerifyAndRun(const Services& services, const CallPtr& call,
       }));
 }
 
-// A node checks timestamps only by a clock that it has judged, so batches wait for that.
-void RunWithJudgedClock(const Services& services, const CallPtr& call,
-                        const std::shared_ptr<Production>& production,
-                        const std::optional<transactions::Request>& verify, bool takes_long,
-                        int64_t left_ns = kNodeStartNs) {
-  if (services.node.AwaitsClockJudgement() && !call->abandoned() && left_ns > 0) {
+void StartProduction(const Services& services, const CallPtr& call,
+                     const std::shared_ptr<Production>& production,
+                     const std::optional<transactions::Request>& verify, bool takes_long) {
+  if (!operations::IsReadyToAppend(services.node) && !call->abandoned()) {
     call->HoldNext();
     call->loop().PostAfter(kNodeStartPollNs, [=, &services] {
-      RunWithJudgedClock(services, call, production, verify, takes_long,
-                         left_ns - kNodeStartPollNs);
+      StartProduction(services, call, production, verify, takes_long);
     });
   } else if (!verify || verify->partitions.empty()) {
     RunInOrder(services, call, production, takes_long);
@@ -480,7 +481,7 @@ void Handle(const Services& services, const CallPtr& call, kafka::ProduceRequest
   if (acks < -1 || acks > 1) {
     return production->RefuseAll(ErrorCode::kInvalidRequiredAcks, "acks must be 0, 1 or all");
   }
-  RunWithJudgedClock(services, call, production, verify, takes_long);
+  StartProduction(services, call, production, verify, takes_long);
 }
 
 }  // namespace cairn::kafka_rpc

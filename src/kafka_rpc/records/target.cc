@@ -1,7 +1,6 @@
 #include "kafka_rpc/records/target.h"
 
 #include "broker/batch_rules.h"
-#include "groups/groups_topic.h"
 
 namespace cairn::kafka_rpc {
 
@@ -31,10 +30,6 @@ void TargetFinder::SetTopic(std::string_view name) {
   name_ = name;
   id_ = {};
   refusal_ = call_.Permits(name) ? ErrorCode::kNone : ErrorCode::kTopicNotPermitted;
-  if (refusal_ == ErrorCode::kNone && &call_.operation() == &operations::kProduce &&
-      !groups::CheckMayWrite(services_.node, name).ok()) {
-    refusal_ = ErrorCode::kInvalidTopic;
-  }
 }
 
 void TargetFinder::SetTopic(std::string_view name, const base::Uuid& id) {

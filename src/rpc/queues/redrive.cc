@@ -14,7 +14,7 @@
 #include "groups/share/job_reader.h"
 #include "groups/share/patient_call.h"
 #include "groups/share/share_calls.h"
-#include "operations/schema_topic_access.h"
+#include "operations/append.h"
 #include "rpc/groups/group_codec.h"
 
 namespace cairn::rpc {
@@ -183,8 +183,8 @@ class RedriveStep : public std::enable_shared_from_this<RedriveStep> {
       log::BatchBuilder& batch = batches_[{letter.topic, letter.partition}];
       if (batch.empty()) {
         CAIRN_RETURN_IF_ERROR(call_.report().Check(operations::kProduce, {.name = topic.name}));
-        CAIRN_RETURN_IF_ERROR(AuthorizeSchemaTopicAppend(context_.node, call_.report(), topic.name,
-                                                         operations::Appender::kProducer));
+        CAIRN_RETURN_IF_ERROR(
+            operations::AuthorizeAppend(context_.node, call_.report(), {.topic = topic.name}));
       } else if (std::cmp_greater(
                      batch.size_bytes() + groups::LetterBytes(letter.job),
                      std::min(topic.settings.max_record_bytes, topic.settings.max_batch_bytes))) {

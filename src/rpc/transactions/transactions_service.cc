@@ -16,9 +16,8 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "groups/group_errors.h"
-#include "groups/groups_topic.h"
 #include "log/records.h"
-#include "operations/schema_topic_access.h"
+#include "rpc/append_call.h"
 #include "rpc/groups/group_codec.h"
 
 namespace cairn::rpc {
@@ -139,9 +138,8 @@ absl::StatusOr<std::vector<TransactionAppend>> ReadAppends(const ServiceContext&
           "a batch needs a `topic`, `records`, and a `base_sequence` of 0 or more");
     }
     CAIRN_RETURN_IF_ERROR(report.Check(operations::kProduce, {.name = batch.topic()}));
-    CAIRN_RETURN_IF_ERROR(groups::CheckMayWrite(context.broker, batch.topic()));
-    CAIRN_RETURN_IF_ERROR(AuthorizeSchemaTopicAppend(context.node, report, batch.topic(),
-                                                     operations::Appender::kProducer));
+    CAIRN_RETURN_IF_ERROR(
+        operations::AuthorizeAppend(context.node, report, {.topic = batch.topic()}));
     CAIRN_RETURN_IF_ERROR(
         context.broker.FindPartition(batch.topic(), PartitionId(batch.partition())).status());
     const cluster::Topic* const topic = view->metadata.FindTopic(batch.topic());
@@ -221,6 +219,11 @@ void TransactionsService::InitProducer(UnaryCall* call, const v1::InitProducerRe
 
 void TransactionsService::WriteRecords(UnaryCall* call, const v1::WriteRecordsRequest* request,
                                        v1::WriteRecordsResponse* response) {
+  if (!operations::IsReadyToAppend(context_.node)) {
+    return DeferAppend(context_, [this, call, request, response](absl::Status ready) {
+      ready.ok() ? WriteRecords(call, request, response) : call->End(std::move(ready));
+    });
+  }
   if (!MayUseTransaction(*call, request->id())) return;
   auto appends = ReadAppends(context_, call->report(), *request);
   if (!appends.ok()) return call->End(appends.status());

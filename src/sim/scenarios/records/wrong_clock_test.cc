@@ -5,6 +5,8 @@
 #include <string>
 
 #include "cluster/node/clock_desk.h"
+#include "log/v1/log.pb.h"
+#include "sim/clients/http_caller.h"
 #include "sim/sim_cluster_testing.h"
 
 namespace cairn::sim {
@@ -67,7 +69,7 @@ TEST_F(WrongClockTest, ProducersAreNotBlamedForTheClockOfANode) {
   }
 }
 
-// Timestamps of records are not checked before that, so Kafka's producers wait for it.
+// Timestamps of records are not checked before that, so appends wait for it.
 TEST_F(WrongClockTest, ARestartedNodeSoonHasItsFirstJudgement) {
   cluster_.machine(1).Crash(/*silent=*/false);
   cluster_.machine(1).Boot();
@@ -76,6 +78,45 @@ TEST_F(WrongClockTest, ARestartedNodeSoonHasItsFirstJudgement) {
   }));
   EXPECT_TRUE(Trusts(1));
 }
+
+class StartingClockTest : public SimClusterTest, public testing::WithParamInterface<const char*> {};
+
+TEST_P(StartingClockTest, GrpcWritesJustAfterAStartObeyTheTimestampBounds) {
+  cluster_.machine(0).node().CreateTopic("t", 1, 1, {}, [](const auto&) {});
+  ASSERT_TRUE(RunUntil([&] { return topic() != nullptr && cluster_.Unsettled(true).empty(); }));
+  const GroupId group = topic()->group(0);
+  const auto serves = [&](size_t i) {
+    const auto hosted =
+        cluster_.machine(i).works() ? cluster_.machine(i).node().host().Find(group) : nullptr;
+    return hosted != nullptr && hosted->replica != nullptr && hosted->replica->serves();
+  };
+  const size_t leader = serves(0) ? 0 : serves(1) ? 1 : 2;
+  world_.fabric.RunFor(60 * kSecond);  // the metadata snapshot includes the topic
+  // The leader starts alone, so it has no other clock to compare with.
+  for (size_t i = 0; i < 3; ++i) cluster_.machine(i).Crash(/*silent=*/false);
+  cluster_.machine(leader).Boot();
+  ASSERT_TRUE(RunUntil([&] { return serves(leader); }));
+
+  logapi::v1::ProduceRequest request;
+  request.set_topic("t");
+  request.mutable_record()->set_timestamp_ms(world_.clock.WallMs() + kDayMs);
+  std::optional<absl::Status> result;
+  HttpCaller caller(world_, "producer");
+  caller.Start(cluster_.machine(leader).address(),
+               {.path = GetParam(),
+                .request = request.SerializeAsString(),
+                .timeout_ms = 20'000,
+                .on_message = [](std::string_view) {},
+                .on_end = [&](const absl::Status& status) { result = status; }});
+  world_.fabric.RunFor(kSecond / 2);
+  ASSERT_TRUE(cluster_.machine(leader).node().AwaitsClockJudgement());
+  for (size_t i = 1; i < 3; ++i) cluster_.machine((leader + i) % 3).Boot();
+  ASSERT_TRUE(RunUntil([&] { return result.has_value(); }));
+  EXPECT_TRUE(absl::IsInvalidArgument(*result)) << *result;
+}
+
+INSTANTIATE_TEST_SUITE_P(Methods, StartingClockTest,
+                         testing::Values("/log.v1.Log/Produce", "/log.v1.Log/ProduceStream"));
 
 class LoneClockTest : public WrongClockTest {
  protected:
