@@ -1,4 +1,4 @@
-// ReadEntries: entries of a log as its archive has them, for replicas that have lost them.
+// ReadEntries: reads log entries from the archive, for replicas that lack them.
 #pragma once
 
 #include <string>
@@ -12,8 +12,8 @@
 
 namespace cairn::archive {
 
-// Of a log: the entries [from, limit). The first one has, or would have, this offset.
-// With `from` 0, the range begins with the object that has the offset.
+// The log entries [from, limit). `offset` is the base offset of the first one. If `from` is 0, the
+// range begins with the object that contains `offset`.
 struct EntryRange {
   Offset offset;
   Index from;
@@ -25,14 +25,13 @@ struct EntryRange {
 // Consecutive entries: of one object, or of several with EntryRange::reads_ahead.
 struct ArchivedEntries {
   Term term_before;                 // of the entry before the first one
-  std::vector<log::Entry> entries;  // not empty; their checksums are right
+  std::vector<log::Entry> entries;  // not empty; their checksums are verified
   ChainEnd end;                     // of the last object, for CheckContinues
 };
 
-// Reads the first of them, as many as one object has. `done` runs on the store's executor; `store`
-// outlives that. Errors: of the store; NOT_FOUND when the archive does not have the first one, or
-// only as a record of another log, from which this one was restored; DATA_LOSS with the object's
-// name.
+// Reads a prefix of the range. `done` runs on the store's executor. Errors: those of the store;
+// NOT_FOUND if the archive lacks the first entry, or has its records only through a link; DATA_LOSS
+// with the object's name.
 using EntriesDone = absl::AnyInvocable<void(absl::StatusOr<ArchivedEntries>)>;
 void ReadEntries(env::ObjectStore& store, std::string folder, const EntryRange& range,
                  EntriesDone done);

@@ -55,7 +55,7 @@ class ArchivedEntriesTest : public testing::Test {
   ChainEnd end_;
 };
 
-TEST_F(ArchivedEntriesTest, HasThemAsTheyWereInTheLog) {
+TEST_F(ArchivedEntriesTest, ReturnsTheOriginalEntries) {
   const auto found = Read(0, 1, 3);
   ASSERT_TRUE(found.ok()) << found.status();
   EXPECT_EQ(found->term_before, Term());
@@ -66,12 +66,12 @@ TEST_F(ArchivedEntriesTest, HasThemAsTheyWereInTheLog) {
   EXPECT_EQ(found->entries[1].body(), batch.body());
 }
 
-TEST_F(ArchivedEntriesTest, KnowsTheTermBeforeThem) {
+TEST_F(ArchivedEntriesTest, ReturnsThePrecedingTerm) {
   EXPECT_EQ(Read(10, 3, 9)->term_before, Term(1));
   EXPECT_EQ(Read(20, 4, 9)->term_before, Term(2)) << "the first one of an object";
 }
 
-TEST_F(ArchivedEntriesTest, SaysWhatItDoesNotHave) {
+TEST_F(ArchivedEntriesTest, ReportsMissingEntries) {
   EXPECT_TRUE(absl::IsNotFound(Read(30, 5, 9).status()));
   const std::string restored =
       ChainFolder(TestChain().cluster, RestoredDirectory("orders", base::Uuid::FromRandom(5, 6)),
@@ -81,7 +81,7 @@ TEST_F(ArchivedEntriesTest, SaysWhatItDoesNotHave) {
       << "the log of a restored partition has other indexes";
 }
 
-TEST_F(ArchivedEntriesTest, GivesNothingOfADamagedObject) {
+TEST_F(ArchivedEntriesTest, RejectsACorruptObject) {
   std::string content = store_.Objects().begin()->second;
   content[1'200] = static_cast<char>(content[1'200] ^ 1);
   store_.Put(store_.Objects().begin()->first, {env::Slice(std::move(content))},

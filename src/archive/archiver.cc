@@ -82,8 +82,9 @@ void Archiver::FindEnd() {
 
 void Archiver::TakeEnd(const std::optional<LastObject>& found) {
   if (!found) {
-    if (committed_.log != nullptr && committed_.log->first().offset > Offset(0)) return BeginLate();
-    return GoOnBehind({.producers = ""}, std::nullopt);
+    if (committed_.log != nullptr && committed_.log->first().offset > Offset(0))
+      return BeginAtLogStart();
+    return ContinueAfter({.producers = ""}, std::nullopt);
   }
   const ObjectSummary& summary = found->tail.summary;
   if (summary.chain != options_.chain) {
@@ -93,12 +94,12 @@ void Archiver::TakeEnd(const std::optional<LastObject>& found) {
                      summary.chain.topic, " ", summary.chain.topic_id.ToString()),
         kConflictReason));
   }
-  GoOnBehind(
+  ContinueAfter(
       {.end = summary.end, .object = found->info, .producers = KeepIfSmall(found->tail.producers)},
       summary.written_ms);
 }
 
-void Archiver::BeginLate() {
+void Archiver::BeginAtLogStart() {
   FindStart(*dependencies_.store, options_.folder,
             [self = shared_from_this()](const absl::StatusOr<std::optional<Offset>>& noted) {
               if (!noted.ok()) return self->Fail(noted.status());
@@ -108,15 +109,15 @@ void Archiver::BeginLate() {
                 const log::LogStart first = self->committed_.log->first();
                 last.end = {.offset = first.offset, .index = first.index, .term = first.term};
               }
-              self->GoOnBehind(std::move(last), std::nullopt);
+              self->ContinueAfter(std::move(last), std::nullopt);
             });
 }
 
-void Archiver::GoOnBehind(Last last, std::optional<int64_t> written_ms) {
+void Archiver::ContinueAfter(Last last, std::optional<int64_t> written_ms) {
   archived_ = last.end.offset;
   chain_bytes_ = last.end.bytes;
   lacks_before_ = last.end.lacks_before;
-  told_ = true;
+  knows_end_ = true;
   last_ = std::move(last);
   if (!HasWaiting()) {  // the failed write has arrived, or another node wrote the object
     conflict_ = false;
@@ -150,14 +151,14 @@ void Archiver::Build(std::string producers) {
   building->end = last_->end;
   building->producers = std::move(producers);
   dependencies_.reader->Post(
-      [self = shared_from_this(), building = std::move(building)] { self->ReadOn(building); });
+      [self = shared_from_this(), building = std::move(building)] { self->ReadNext(building); });
 }
 
-void Archiver::ReadOn(const std::shared_ptr<Building>& building) {
+void Archiver::ReadNext(const std::shared_ptr<Building>& building) {
   absl::Status status = building->builder == nullptr ? Begin(*building) : ReadEntries(*building);
   if (status.ok() && !building->ready && !stopped_) {
     return dependencies_.reader->Post(
-        [self = shared_from_this(), building] { self->ReadOn(building); });
+        [self = shared_from_this(), building] { self->ReadNext(building); });
   }
   dependencies_.loop->Post([self = shared_from_this(), building, status = std::move(status)] {
     if (self->stopped_) return self->Finish();
@@ -189,14 +190,14 @@ absl::Status Archiver::Begin(Building& building) const {
     return absl::OkStatus();
   }
   building.builder = BeginObject(options_.chain, end, log, writer, std::move(trail));
-  if (gap) building.builder->Add(*gap);  // an empty object takes any batch
+  if (gap) building.builder->Add(*gap);  // an empty object accepts any batch
   return absl::OkStatus();
 }
 
 absl::Status Archiver::ReadEntries(Building& building) {
   ObjectBuilder& builder = *building.builder;
   CAIRN_ASSIGN_OR_RETURN(const Filling filling, FillObject(builder, building.committed));
-  if (filling == Filling::kGoesOn) return absl::OkStatus();
+  if (filling == Filling::kIncomplete) return absl::OkStatus();
   building.next.more = filling == Filling::kFull;
   if (builder.empty()) {
     return absl::InternalError(base::StrCat("expected records after offset ",
@@ -226,7 +227,7 @@ void Archiver::Put(Next next) {
 
 void Archiver::OnPut(const Next& next, const absl::Status& status) {
   if (!status.ok()) {
-    // After any error the object may exist: from this try, an earlier try or another node.
+    // After any error the object may exist: from this attempt, an earlier attempt or another node.
     last_.reset();
     if (!absl::IsAlreadyExists(status)) return Fail(status);
     Pause();
@@ -282,7 +283,7 @@ void Archiver::Fail(const absl::Status& why) {
 void Archiver::Finish() { std::exchange(done_, nullptr)(); }
 
 ArchiverStatus Archiver::status() const {
-  ArchiverStatus status{.archived_end = told_ ? std::optional(archived_) : std::nullopt,
+  ArchiverStatus status{.archived_end = knows_end_ ? std::optional(archived_) : std::nullopt,
                         .chain_bytes = chain_bytes_,
                         .lacks_before = lacks_before_,
                         .objects = objects_,

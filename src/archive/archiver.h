@@ -1,14 +1,14 @@
 // Archiver: writes the chain of one partition, on the node that leads it.
 //
-// Sits between the partition's log and the store. Its owner tells it the committed end, and has it
+// Sits between the partition's log and the store. Its owner passes it the committed end, and has it
 // write one object at a time. Several archivers may write the same chain, because a deposed leader
-// does not know yet that it is deposed. Each name is created once, so one archiver wins and the
-// others go on behind its object.
+// learns of its successor late. Each name is created only once, so one archiver wins, and the
+// others continue after its object.
 //
-// Belongs to one executor, on which the store answers, too. Reads the log on another one.
+// Belongs to the executor on which the store responds. Reads the log on another executor.
 //
-// Invariants: only committed entries are written. An object is written only behind an entry that
-// the local log has as well, and only for a topic that is in the archive's topic list.
+// Invariants: only committed entries are written. An object is written only after an entry that the
+// local log also has, and only for a topic that is in the archive's topic list.
 #pragma once
 
 #include <atomic>
@@ -38,12 +38,12 @@ struct ArchiverStatus {
   std::optional<Offset> archived_end;  // absent until the store has answered
   uint64_t chain_bytes = 0;            // up to archived_end, as in ChainEnd
   Offset lacks_before;                 // likewise
-  int64_t waiting_ms = 0;              // for how long the oldest record that is not archived waits
-  uint64_t waiting_bytes = 0;          // about
+  int64_t waiting_ms = 0;              // of the oldest record that is not archived
+  uint64_t waiting_bytes = 0;          // approximate
   uint64_t objects = 0;                // written by this archiver
-  uint64_t bytes = 0;                  // of them
-  bool conflict = false;  // the chain has other records than the log here: nothing is written
-  absl::Status trouble;   // why the last try failed
+  uint64_t bytes = 0;                  // of those objects
+  bool conflict = false;  // the chain differs from the local log, so nothing is written
+  absl::Status trouble;   // why the last attempt failed
 };
 
 class Archiver : public std::enable_shared_from_this<Archiver> {
@@ -70,7 +70,7 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
   };
   Archiver(Dependencies dependencies, Options options);
 
-  // Takes the log's present state. Call it about once a second.
+  // Updates the archiver's view of the log. Call it about once a second.
   void Note(CommittedLog committed);
   // Makes all committed records due at once, including those of the next Note.
   void Flush() {
@@ -96,7 +96,7 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
     committed_ = {};
   }
 
-  // Writes the object that begins at `first` anew, from the log. As RepairObject.
+  // Rewrites the object that begins at `first` from the log. See RepairObject.
   void Repair(Offset first, absl::AnyInvocable<void(absl::Status)> done);
 
   ArchiverStatus status() const;
@@ -106,12 +106,12 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
   struct Last {
     ChainEnd end;
     env::ObjectInfo object;  // without a name: there is none yet
-    // The producers of that object. Absent when they are many: then they are read again.
+    // The producer snapshot of that object. A large one is not kept, but downloaded when needed.
     std::optional<std::string> producers;
   };
   struct Next {
     BuiltObject object;
-    bool more = false;  // the log has another full object, or records behind a skip
+    bool more = false;  // the log has another full object, or records after a skip
   };
 
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
@@ -119,14 +119,14 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
   void FindEnd();
   void TakeEnd(const std::optional<LastObject>& found);
   // The store has no chain, and the log has lost its first records.
-  void BeginLate();
-  void GoOnBehind(Last last, std::optional<int64_t> written_ms);
+  void BeginAtLogStart();
+  void ContinueAfter(Last last, std::optional<int64_t> written_ms);
   void WriteNext();
   void ReadProducers();
   void Build(std::string producers);
   // Runs on the shared reader, so it works in steps of one read.
   struct Building;
-  void ReadOn(const std::shared_ptr<Building>& building);
+  void ReadNext(const std::shared_ptr<Building>& building);
   absl::Status Begin(Building& building) const;
   static absl::Status ReadEntries(Building& building);
   void Put(Next next);
@@ -143,7 +143,7 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
   Offset archived_;           // the chain has all records below this offset
   uint64_t chain_bytes_ = 0;
   Offset lacks_before_;
-  bool told_ = false;  // the store has said where the chain ends
+  bool knows_end_ = false;  // the chain's end has been read from the store
   Offset flush_end_;
   bool flushes_next_ = false;
   // The log's end when this archiver began. The records before it have waited for an unknown time.

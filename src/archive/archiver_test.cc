@@ -19,11 +19,11 @@
 namespace cairn::archive {
 namespace {
 
-// The disk has given old records away because they were archived.
-TEST_F(ArchiverTest, AChainThatSomebodyRemovedBeginsAnewWithoutHidingIt) {
+// Local retention has deleted the archived records.
+TEST_F(ArchiverTest, RestartsADeletedChainWithoutHidingTheLoss) {
   TestLog log(clock_, {.offset = Offset(10), .index = Index(6), .term = Term(1)});
   log.Append(3);
-  NoteStart(store_, folder_, Offset(0), [](const auto&) {});
+  PutStartMarker(store_, folder_, Offset(0), [](const auto&) {});
   RunFor(*NewArchiver(), log, 2);
   const auto objects = Objects();
   ASSERT_EQ(objects.size(), 2u);
@@ -31,7 +31,7 @@ TEST_F(ArchiverTest, AChainThatSomebodyRemovedBeginsAnewWithoutHidingIt) {
   EXPECT_FALSE(CheckObject(objects.rbegin()->second)->summary.is_skip());
 }
 
-TEST_F(ArchiverTest, RecordsWaitForOthers) {
+TEST_F(ArchiverTest, BatchesRecordsForTheDelay) {
   TestLog log(clock_);
   const auto archiver = NewArchiver();
   RunFor(*archiver, log, 2);
@@ -77,7 +77,7 @@ TEST_F(ArchiverTest, AnIdlePartitionAsksTheStoreNothing) {
   EXPECT_TRUE(archiver->status().trouble.ok());
 }
 
-TEST_F(ArchiverTest, MuchIsWrittenAtOnceInSeveralObjects) {
+TEST_F(ArchiverTest, SplitsABacklogIntoObjects) {
   TestLog log(clock_);
   const auto archiver = NewArchiver();
   RunFor(*archiver, log, 1);
@@ -87,7 +87,7 @@ TEST_F(ArchiverTest, MuchIsWrittenAtOnceInSeveralObjects) {
   ExpectArchived(log);
 }
 
-TEST_F(ArchiverTest, ANewLeaderGoesOnWhereTheChainEnds) {
+TEST_F(ArchiverTest, ANewLeaderContinuesTheChain) {
   TestLog log(clock_);
   log.Append(5);
   RunFor(*NewArchiver(1), log, 5);
@@ -99,7 +99,7 @@ TEST_F(ArchiverTest, ANewLeaderGoesOnWhereTheChainEnds) {
   ExpectArchived(log);
 }
 
-TEST_F(ArchiverTest, OfTwoLeadersOneWinsAndTheOtherGoesOnBehind) {
+TEST_F(ArchiverTest, TheLoserOfARaceContinuesAfterTheWinner) {
   TestLog log(clock_);
   log.Append(5);
   const auto one = NewArchiver(1);
@@ -120,7 +120,7 @@ TEST_F(ArchiverTest, OfTwoLeadersOneWinsAndTheOtherGoesOnBehind) {
   EXPECT_GT(other->status().objects, 0u);
 }
 
-TEST_F(ArchiverTest, ADamagedObjectIsWrittenAnewInItsPlace) {
+TEST_F(ArchiverTest, RewritesACorruptObject) {
   TestLog log(clock_);
   const auto archiver = NewArchiver();
   for (int i = 0; i < 3; ++i) {
@@ -161,7 +161,7 @@ TEST_F(ArchiverTest, ADamagedObjectIsWrittenAnewInItsPlace) {
   ExpectArchived(log);
 }
 
-TEST_F(ArchiverTest, WhoDoesNotLeadAnyMoreWritesNothing) {
+TEST_F(ArchiverTest, AFormerLeaderWritesNothing) {
   TestLog log(clock_);
   log.Append(5);
   leads_ = absl::UnavailableError("another node leads");
@@ -174,7 +174,7 @@ TEST_F(ArchiverTest, WhoDoesNotLeadAnyMoreWritesNothing) {
   ExpectArchived(log);
 }
 
-TEST_F(ArchiverTest, WhatRetentionTookIsSkipped) {
+TEST_F(ArchiverTest, SkipsExpiredRecords) {
   TestLog log(clock_);
   log.Append(2);
   RunFor(*NewArchiver(), log, 5);
@@ -191,7 +191,7 @@ TEST_F(ArchiverTest, WhatRetentionTookIsSkipped) {
   EXPECT_EQ(skip->summary.end.offset, start);
 }
 
-TEST_F(ArchiverTest, AnotherLifeOfTheLogIsAConflict) {
+TEST_F(ArchiverTest, ADivergedLogIsAConflict) {
   TestLog log(clock_);
   log.Append(3);
   RunFor(*NewArchiver(), log, 5);

@@ -11,7 +11,7 @@
 namespace cairn::archive {
 namespace {
 
-// Bases add a quarter to the bytes that the archive is sent, at most.
+// Bases add at most a quarter to the uploaded bytes.
 constexpr uint64_t kChainToLog = 4;
 constexpr size_t kBaseReadBytes = 4 << 20;
 
@@ -93,7 +93,7 @@ BaseWriter::Task BaseWriter::NextTask(const Facts& facts) const {
   if (!found_->strays.empty()) return Task::kRemoveStray;
   const std::vector<ChainBase>& bases = found_->bases;
   if (!bases.empty() && IsOldestNeedless(facts)) return Task::kRemoveOldest;
-  if (!bases.empty() && noted_ < bases.front().end &&
+  if (!bases.empty() && marker_ < bases.front().end &&
       IsOlderThan(bases.front(), options_.history_ms)) {
     return Task::kNoteStart;
   }
@@ -125,7 +125,7 @@ bool BaseWriter::NeedsNewBase(const Facts& facts) const {
       facts.compacted && !facts.deletes &&
       grown >= std::max(options_.least_bytes, kChainToLog * facts.log->size_bytes());
   const bool has_deleted = newest != nullptr && facts.deleted_before > newest->first();
-  // The chain may have keys whose deletions it never got.
+  // The chain may have keys whose tombstones were never archived.
   const bool lacks_records = facts.chain.lacks_before > covered;
   if (NowMs() < next_base_ms_ || !(lacks_records || (rested && (has_grown || has_deleted)))) {
     return false;
@@ -153,13 +153,13 @@ void BaseWriter::Work(const Facts& facts, absl::AnyInvocable<void(absl::Status)>
     case Task::kRemoveOldest:
       return RemoveOldest(facts);
     case Task::kNoteStart:
-      return NoteStartAt(found_->bases.front().end, [self] { self->Finish(absl::OkStatus()); });
+      return MarkStartAt(found_->bases.front().end, [self] { self->Finish(absl::OkStatus()); });
     case Task::kWrite:
       return BeginCopy(facts);
   }
 }
 
-// The note comes first: a restore that finds the note of a base without that base refuses.
+// The start marker moves first, because a restore fails if the marker's base is missing.
 void BaseWriter::RemoveOldest(const Facts& facts) {
   const std::vector<ChainBase>& bases = found_->bases;
   const auto remove = [self = shared_from_this()] {
@@ -173,19 +173,19 @@ void BaseWriter::RemoveOldest(const Facts& facts) {
     self->Remove(strays.back());
   };
   const bool is_passed = std::max(facts.chain_start, facts.deleted_before) > bases.front().end;
-  is_passed ? remove() : NoteStartAt(bases[1].end, remove);
+  is_passed ? remove() : MarkStartAt(bases[1].end, remove);
 }
 
-void BaseWriter::NoteStartAt(Offset start, absl::AnyInvocable<void()> next) {
-  NoteStart(
+void BaseWriter::MarkStartAt(Offset start, absl::AnyInvocable<void()> next) {
+  PutStartMarker(
       *dependencies_.store, chain_.folder, start,
       [self = shared_from_this(), start,
        next = std::move(next)](const absl::Status& noted) mutable {
         if (!noted.ok()) return self->Finish(noted);
-        self->noted_ = start;
+        self->marker_ = start;
         next();
       },
-      kNoteOfBase);
+      kBaseMarkerText);
 }
 
 // Removes the last entry of the strays.
@@ -201,17 +201,17 @@ void BaseWriter::BeginCopy(const Facts& facts) {
   const auto copy = std::make_shared<Copy>();
   copy->segments = ArchivedSegments(facts);
   copy->aborted = facts.aborted;
-  if (copy->segments.empty()) return Finish(absl::OkStatus());  // retention was faster
+  if (copy->segments.empty()) return Finish(absl::OkStatus());  // retention has deleted them
   copy->next = std::max(
       {facts.log->start_offset(), facts.deleted_before, copy->segments.front()->base_offset()});
   copy->base = ChainBase::Begin(copy->segments.back()->end_offset(), env::RandomUuid(random_));
   copy->base.as_of_ms = facts.log->newest_timestamp_ms();
   copy->base.written_ms = dependencies_.clock->WallMs();
   copy->base.chain_bytes = facts.chain.chain_bytes;
-  ReadOn(copy);
+  ReadNext(copy);
 }
 
-void BaseWriter::ReadOn(const std::shared_ptr<Copy>& copy) {
+void BaseWriter::ReadNext(const std::shared_ptr<Copy>& copy) {
   if (stopped_) return Finish(absl::OkStatus());
   dependencies_.reader->Post([self = shared_from_this(), copy] {
     const absl::Status read = copy->Read(self->dependencies_, self->chain_);
@@ -222,14 +222,15 @@ void BaseWriter::ReadOn(const std::shared_ptr<Copy>& copy) {
 
 void BaseWriter::PutParts(const std::shared_ptr<Copy>& copy) {
   if (stopped_) return Finish(absl::OkStatus());
-  if (copy->ended.empty()) return copy->is_read() ? PutList(copy) : ReadOn(copy);
+  if (copy->ended.empty()) return copy->is_read() ? PutList(copy) : ReadNext(copy);
   BuiltObject object = std::move(copy->ended.front());
   copy->ended.erase(copy->ended.begin());
   std::string name = copy->base.AddPart(chain_.folder, object);
   dependencies_.store->Put(
       std::move(name), std::move(object.content), env::PutMode::kCreate,
       [self = shared_from_this(), copy](const absl::StatusOr<env::PutResult>& put) {
-        // Only this copy writes that name, so ALREADY_EXISTS means that an earlier try has arrived.
+        // Only this copy writes that name, so ALREADY_EXISTS means that an earlier attempt has
+        // arrived.
         const bool is_there = put.ok() || absl::IsAlreadyExists(put.status());
         is_there ? self->PutParts(copy) : self->Finish(put.status());
       });

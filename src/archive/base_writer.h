@@ -1,9 +1,9 @@
-// BaseWriter: keeps the archive of a compacted partition from growing for ever. It writes a copy of
-// the compacted log as a base (chain_base.h), and says when the chain's older objects may go.
-// docs/adr/0030.
+// BaseWriter: bounds the archive of a compacted partition. It uploads a copy of the compacted log
+// as a base (chain_base.h), and decides when the chain's older objects may be deleted
+// (docs/adr/0030).
 //
-// Works on the node that leads the partition, beside its Archiver. Belongs to the executor on which
-// the store answers, and reads the log on another one. Lives in a shared_ptr, which requests keep.
+// Runs on the partition's leader, beside its Archiver. Belongs to the executor on which the store
+// responds, and reads the log on another one. Pending requests keep it alive.
 //
 // Invariant: the chain keeps all objects from the end of its oldest base on.
 #pragma once
@@ -24,11 +24,11 @@
 namespace cairn::archive {
 
 struct BaseOptions {
-  // A base is due when the chain has grown by four times the log, and by this much; but not more
-  // often than every_ms.
+  // A base is due when the chain has grown by both four times the log's size and least_bytes, but
+  // at most once in every_ms.
   uint64_t least_bytes = 16 << 20;
   int64_t every_ms = 86'400'000;
-  // How far back a topic can be restored as it was.
+  // The window for point-in-time restores.
   int64_t history_ms = 7 * 86'400'000LL;
   int64_t pause_ms = 60'000;  // after a failure, and between any two bases
 };
@@ -54,11 +54,11 @@ class BaseWriter : public std::enable_shared_from_this<BaseWriter> {
   // Does the task that is due; then calls `done` with its result. One call at a time.
   void Work(const Facts& facts, absl::AnyInvocable<void(absl::Status)> done);
 
-  // Gives up a base that is being written.
+  // Abandons a base that is being written.
   void Stop() { stopped_ = true; }
 
   // The chain's objects before this offset may be removed.
-  Offset needless_before() const { return noted_; }
+  Offset needless_before() const { return marker_; }
 
  private:
   enum class Task : uint8_t { kNone, kFind, kRemoveStray, kNoteStart, kRemoveOldest, kWrite };
@@ -70,11 +70,11 @@ class BaseWriter : public std::enable_shared_from_this<BaseWriter> {
   bool IsOldestNeedless(const Facts& facts) const;
   bool NeedsNewBase(const Facts& facts) const;
   void RemoveOldest(const Facts& facts);
-  void NoteStartAt(Offset start, absl::AnyInvocable<void()> next);
+  void MarkStartAt(Offset start, absl::AnyInvocable<void()> next);
   void Remove(const std::string& name);
   void BeginCopy(const Facts& facts);
   // Runs on the shared reader, so it does one read at a time.
-  void ReadOn(const std::shared_ptr<Copy>& copy);
+  void ReadNext(const std::shared_ptr<Copy>& copy);
   void PutParts(const std::shared_ptr<Copy>& copy);
   void PutList(const std::shared_ptr<Copy>& copy);
   void Finish(const absl::Status& status);
@@ -83,8 +83,8 @@ class BaseWriter : public std::enable_shared_from_this<BaseWriter> {
   const Archiver::Options chain_;
   const BaseOptions options_;
   env::Random& random_;
-  std::optional<FoundBases> found_;  // absent: the store has to be asked
-  Offset noted_;
+  std::optional<FoundBases> found_;  // absent: not listed yet
+  Offset marker_;
   bool stopped_ = false;
   int64_t next_try_ms_ = 0;
   int64_t next_base_ms_ = 0;

@@ -91,7 +91,7 @@ TEST_F(BaseWriterTest, ABaseGoesWhenTheNextOneIsOldEnough) {
   EXPECT_EQ(writer_->needless_before(), both[1].end);
 }
 
-TEST_F(BaseWriterTest, ANodeThatLeadsNoMoreCompletesNoBase) {
+TEST_F(BaseWriterTest, AFormerLeaderCompletesNoBase) {
   leads_ = absl::UnavailableError("not the leader");
   Work(5);
   EXPECT_TRUE(Found().bases.empty());

@@ -58,7 +58,7 @@ absl::Status BatchObjects::Append(log::Entry batch) {
     builder_ = std::make_unique<ObjectBuilder>(chain_, end_, end_.index, end_.term, writer_,
                                                std::move(producers));
     batch.header.index = builder_->next();
-    builder_->Add(batch);  // an empty object takes any batch
+    builder_->Add(batch);  // an empty object accepts any batch
   }
   if (batch.header.removed > 0 && !batch.header.is_transaction_gap()) {
     builder_->NoteCompleteAt(partition_end_);

@@ -1,5 +1,5 @@
-// BatchObjects: batches as objects that have indexes and terms of their own. Backups and bases
-// consist of such objects. One empty batch stands for many that compaction has removed.
+// BatchObjects: packs batches into objects with synthetic indexes and terms, for backups and bases.
+// One empty batch represents a range that compaction has removed.
 //
 // Thread-compatible.
 #pragma once
@@ -17,12 +17,12 @@ namespace cairn::archive {
 
 class BatchObjects {
  public:
-  // The objects continue `chain` behind `end`. They carry no producers; `producers` supplies the
+  // The objects continue `chain` after `end`. They carry no producers; `producers` supplies the
   // empty list.
   BatchObjects(ChainIdentity chain, const ChainEnd& end, const ObjectBuilder::Writer& writer,
                ProducerSource producers);
 
-  // The offset behind the added batches.
+  // The offset after the added batches.
   Offset next_offset() const { return next_offset_; }
 
   // The partition ended at `end` when the batches that are added next were read. Objects with gaps
@@ -34,8 +34,8 @@ class BatchObjects {
     if (builder_ != nullptr) builder_->NoteCovers(time_ms);
   }
 
-  // Takes a batch that begins at next_offset(), or later: then the records in between are gone.
-  // Errors: of `producers`.
+  // Adds a batch that begins at next_offset(), or later if compaction has left a gap. Errors: those
+  // of `producers`.
   absl::Status Add(log::Entry batch);
   // The records from next_offset() to `end` are gone. Errors: as Add.
   absl::Status AddGap(Offset end, int64_t timestamp_ms);

@@ -1,8 +1,8 @@
-// BlockCache: what was read from archives a moment ago, for all partitions of a node together.
+// BlockCache: recently downloaded archive records, shared by all partitions of a node.
 //
-// A download reserves its room first. Its block is then pinned until a reader has reached its end,
-// so blocks never evict each other unread: when there is no room, downloads wait. A pin also ends
-// when nobody reads the block for a while. Unpinned blocks go in the order of their last use.
+// A download first reserves its memory. Its block is then pinned until a reader has reached the
+// block's end, so unread blocks are never evicted; when the cache is full, downloads wait. A pin
+// also expires if nobody reads the block. Unpinned blocks are evicted in LRU order.
 //
 // Thread-safe. Times are monotonic.
 #pragma once
@@ -23,7 +23,7 @@
 
 namespace cairn::archive {
 
-// Some batches of a chain, one behind the other. They share their bytes.
+// Consecutive batches of a chain, in one shared buffer.
 struct Block {
   Offset first;
   Offset end;
@@ -46,10 +46,10 @@ class BlockCache {
   ChainId NewChain();
   // The block that holds the offset, or null.
   std::shared_ptr<const Block> Find(ChainId chain, Offset offset) const;
-  // A reader has used a block that Find returned. `is_finished`: it needs the block no more.
+  // Records the use of a block that Find returned. With `is_finished`, the block is unpinned.
   void NoteRead(ChainId chain, const Block& block, bool is_finished, int64_t now_ms);
 
-  // Notes that the chain is being read, which makes the blocks of all chains smaller.
+  // Counts the chain as active. The more chains are active, the smaller their blocks.
   void NoteReader(ChainId chain, int64_t now_ms);
   // The size for the next download.
   size_t block_bytes() const;
@@ -69,7 +69,7 @@ class BlockCache {
   uint64_t reads() const;
   size_t bytes() const;  // includes running downloads
   size_t waiting() const { return pinned_->waiting(); }
-  // Of all blocks that were ever added.
+  // Totals of all blocks ever added.
   uint64_t added_bytes() const;
   uint64_t added_blocks() const;
 

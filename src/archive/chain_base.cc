@@ -55,7 +55,7 @@ class BaseSearch : public std::enable_shared_from_this<BaseSearch> {
                });
   }
 
-  // Parts behind the newest list may belong to a base that is being written.
+  // Parts after the newest list may belong to a base that is being written.
   void Finish() {
     for (std::string& name : parts_) {
       const auto holds = [&](const ChainBase& base) {

@@ -1,7 +1,7 @@
 // ChainBase: a copy of a compacted partition up to an offset. It takes the place of the chain's
 // objects before that offset: docs/formats/archive.md, "Bases".
 //
-// A base consists of objects, and counts once its list is in the store. No name is written twice.
+// A base consists of objects, and is valid once its list is stored. No name is written twice.
 #pragma once
 
 #include <cstdint>
@@ -26,14 +26,14 @@ struct ChainBase {
     bool operator==(const Part&) const = default;
   };
 
-  std::string parts_folder;  // within BaseFolder, with a slash at its end
+  std::string parts_folder;  // within BaseFolder, with a trailing slash
   std::vector<Part> parts;
   Offset end;
   uint64_t records = 0;  // that compaction had left
-  // The partition had no later record: earlier states cannot be restored from this base.
+  // The time of the partition's newest record. Earlier states cannot be restored from this base.
   int64_t as_of_ms = 0;
   int64_t written_ms = 0;
-  uint64_t chain_bytes = 0;  // as of ChainEnd, when the base was written
+  uint64_t chain_bytes = 0;  // as in ChainEnd, when the base was written
 
   // A base without parts, which will end at `least_end` or later. `id` is random.
   static ChainBase Begin(Offset least_end, const base::Uuid& id);
@@ -46,8 +46,8 @@ struct ChainBase {
   bool operator==(const ChainBase&) const = default;
 };
 
-// Where the bases of a chain are, with a slash at its end, or those of a whole topic.
-// `chain_folder`: as of ChainFolder, or TopicFolder; "" for any other folder.
+// The folder of the bases for a ChainFolder or a TopicFolder, with a trailing slash. Returns "" for
+// any other folder.
 std::string BaseFolder(std::string_view chain_folder);
 // The chain folder for the name of a base's list; "" for any other name.
 std::string ChainOfBaseList(std::string_view name);
@@ -57,19 +57,19 @@ std::string EncodeBase(const ChainBase& base);
 // Errors: DATA_LOSS naming the member; UNIMPLEMENTED for a newer format.
 absl::StatusOr<ChainBase> DecodeBase(std::string_view json);
 
-// The functions below answer on the store's executor; `store` outlives that.
+// The functions below call `done` on the store's executor.
 
-// Writes the list of a base whose parts are written; then the base counts. Errors: ALREADY_EXISTS
-// when another base ends there; of the store.
+// Commits a base whose parts are uploaded, by writing its list. Errors: ALREADY_EXISTS if another
+// base ends at the same offset; those of the store.
 void PutBase(env::ObjectStore& store, std::string_view chain_folder, const ChainBase& base,
              absl::AnyInvocable<void(absl::Status)> done);
 
 struct FoundBases {
   std::vector<ChainBase> bases;  // the oldest first
-  // Parts of no base, whose writers gave up or whose lists were removed.
+  // Orphaned parts, from abandoned uploads or deleted bases.
   std::vector<std::string> strays;
 };
-// Errors: of the store; as DecodeBase, with the list's name.
+// Errors: those of the store; as DecodeBase, with the list's name.
 void FindBases(env::ObjectStore& store, std::string_view chain_folder,
                absl::AnyInvocable<void(absl::StatusOr<FoundBases>)> done);
 

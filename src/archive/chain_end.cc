@@ -12,7 +12,7 @@
 namespace cairn::archive {
 namespace {
 
-// Holds index, summary, and the producers of a partition that has a few.
+// Enough for the index, the summary and a typical producer snapshot.
 constexpr uint64_t kFirstReadBytes = 64 << 10;
 
 absl::Status Named(const absl::Status& status, const std::string& name) {
@@ -56,7 +56,7 @@ env::ByteRange LikelyTailRange(const env::ObjectInfo& object) {
   return LastBytes(object, kFirstReadBytes);
 }
 
-// What is damaged is read twice: it may have been on the way.
+// A corrupt tail is read twice, because it may have been corrupted in transit.
 void ReadTail(env::ObjectStore& store, const env::ObjectInfo& object, TailDone done) {
   ReadTailOnce(store, object,
                [&store, object, done = std::move(done)](absl::StatusOr<ObjectTail> tail) mutable {

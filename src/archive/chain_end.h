@@ -1,4 +1,4 @@
-// Where the chain of a partition ends, as the store has it.
+// Reads the tail of an object, and finds the last object of a chain.
 #pragma once
 
 #include <cstdint>
@@ -15,14 +15,13 @@ namespace cairn::archive {
 // The last bytes of an object, which contain its tail unless the partition has many producers.
 env::ByteRange LikelyTailRange(const env::ObjectInfo& object);
 
-// Reads the end of one object: in one request, unless there are many producers. `done` runs on the
-// store's executor; `store` outlives that. Errors: of the store; DATA_LOSS and UNIMPLEMENTED, with
-// the object's name.
+// Reads the tail of an object, usually with one request. `done` runs on the store's executor.
+// Errors: those of the store; DATA_LOSS and UNIMPLEMENTED, with the object's name.
 using TailDone = absl::AnyInvocable<void(absl::StatusOr<ObjectTail>)>;
 void ReadTail(env::ObjectStore& store, const env::ObjectInfo& object, TailDone done);
 
-// Finds the last object in `folder` that is named by a number, as ObjectName names them; nullopt
-// when there is none. Looks behind `hint` first. Errors: of the store.
+// Finds the last numbered object in `folder`, or nullopt if there is none. `hint` estimates the
+// chain's end; a closer estimate saves requests. Errors: those of the store.
 using LastInfoDone = absl::AnyInvocable<void(absl::StatusOr<std::optional<env::ObjectInfo>>)>;
 void FindLastInfo(env::ObjectStore& store, const std::string& folder, Offset hint,
                   LastInfoDone done);
@@ -31,9 +30,7 @@ struct LastObject {
   env::ObjectInfo info;
   ObjectTail tail;
 };
-// Finds the last object of the chain in `folder` and reads its end; nullopt when there is none.
-// Looks behind `hint` first, an offset that the chain has probably passed: a long chain then takes
-// one list. Errors: as ReadTail.
+// As FindLastInfo, and reads that object's tail. Errors: as ReadTail.
 using LastObjectDone = absl::AnyInvocable<void(absl::StatusOr<std::optional<LastObject>>)>;
 void FindLastObject(env::ObjectStore& store, const std::string& folder, Offset hint,
                     LastObjectDone done);

@@ -14,21 +14,21 @@ namespace cairn::archive {
 namespace {
 
 constexpr int kBlocksAhead = 2;
-// A failure is told to all who ask within this time.
+// How long errors, and results of a search by time, are cached.
 constexpr int64_t kFailureMs = 1'000;
 constexpr int64_t kTimeMs = 10'000;
 constexpr int64_t kCheckAgainNs = 100'000'000;
 
-// Offsets are below 2^63: a log ends long before.
-int64_t Place(Offset offset) { return static_cast<int64_t>(offset.value()); }
-Offset OffsetOf(int64_t place) { return Offset(static_cast<uint64_t>(place)); }
+// Offsets are below 2^63, so they fit.
+int64_t ArgumentOf(Offset offset) { return static_cast<int64_t>(offset.value()); }
+Offset OffsetOf(int64_t argument) { return Offset(static_cast<uint64_t>(argument)); }
 
 absl::Status Stopped() {
   return base::MakeError(absl::StatusCode::kUnavailable, "the broker is shutting down",
                          base::reason::kShuttingDown);
 }
 
-// As clients are told of it: what is on disk can be read all the same.
+// The reason tells clients that local records are still readable.
 absl::Status Unreachable(const absl::Status& why) {
   if (!absl::IsUnavailable(why) && !absl::IsPermissionDenied(why)) return why;
   return base::MakeError(absl::StatusCode::kUnavailable,
@@ -61,15 +61,15 @@ ChainReader::~ChainReader() { dependencies_.cache->Drop(id_); }
 
 // ---- any thread ----
 
-const ChainReader::Answer* ChainReader::FindAnswer(const Question& question) const {
-  const auto found = answers_.find(question);
+const ChainReader::Answer* ChainReader::FindAnswer(const Query& query) const {
+  const auto found = answers_.find(query);
   return found == answers_.end() || found->second.until_ms < NowMs() ? nullptr : &found->second;
 }
 
 std::optional<Offset> ChainReader::KnownStart(Offset disk_start) const {
   if (!range_) return std::nullopt;
   if (range_->end >= disk_start) return std::min(range_->start, disk_start);
-  // There is a gap between the two.
+  // There is a gap between the archive and the local log.
   if (range_->asked_for >= disk_start) return disk_start;
   return std::nullopt;
 }
@@ -81,14 +81,14 @@ absl::StatusOr<std::optional<Offset>> ChainReader::Start(Offset disk_start) {
     if (const auto known = KnownStart(disk_start)) return known;
     if (const Answer* const failed = FindAnswer({Kind::kStart, 0})) return failed->answer.status();
   }
-  Want({Kind::kStart, Place(disk_start)});
+  Prefetch({Kind::kStart, ArgumentOf(disk_start)});
   return std::nullopt;
 }
 
-void ChainReader::Want(const Question& question) {
+void ChainReader::Prefetch(const Query& query) {
   {
     const base::MutexLock lock(mutex_);
-    if (stopped_ || !wanted_.insert(question).second) return;
+    if (stopped_ || !wanted_.insert(query).second) return;
   }
   dependencies_.loop->Post([self = shared_from_this()] { self->Work(); });
 }
@@ -107,13 +107,13 @@ absl::StatusOr<std::optional<ChainReader::Batches>> ChainReader::Read(Offset fro
     block = dependencies_.cache->Find(id_, from);
   }
   if (block == nullptr) {
-    const Question question(Kind::kRecords, Place(from));
+    const Query query(Kind::kRecords, ArgumentOf(from));
     {
       const base::MutexLock lock(mutex_);
       if (stopped_) return Stopped();
-      if (const Answer* const failed = FindAnswer(question)) return failed->answer.status();
+      if (const Answer* const failed = FindAnswer(query)) return failed->answer.status();
     }
-    Want(question);
+    Prefetch(query);
     return std::nullopt;
   }
   auto next = std::ranges::upper_bound(
@@ -143,39 +143,39 @@ void ChainReader::ReadAhead(Offset from) {
         const base::MutexLock lock(mutex_);
         if (!range_ || from >= range_->end) return;
       }
-      return Want({Kind::kRecords, Place(from)});
+      return Prefetch({Kind::kRecords, ArgumentOf(from)});
     }
     from = block->end;
   }
 }
 
 absl::StatusOr<std::optional<Offset>> ChainReader::FindTime(int64_t timestamp_ms) {
-  const Question question(Kind::kTime, timestamp_ms);
+  const Query query(Kind::kTime, timestamp_ms);
   {
     const base::MutexLock lock(mutex_);
     if (stopped_) return Stopped();
-    if (const Answer* const found = FindAnswer(question)) {
+    if (const Answer* const found = FindAnswer(query)) {
       if (!found->answer.ok()) return found->answer.status();
       return *found->answer;
     }
   }
-  Want(question);
+  Prefetch(query);
   return std::nullopt;
 }
 
 ChainReader::WaitId ChainReader::AwaitStart(Offset disk_start, Ready ready) {
-  return Await({Kind::kStart, Place(disk_start)}, std::move(ready));
+  return Await({Kind::kStart, ArgumentOf(disk_start)}, std::move(ready));
 }
 
 ChainReader::WaitId ChainReader::AwaitRecords(Offset from, Ready ready) {
-  return Await({Kind::kRecords, Place(from)}, std::move(ready));
+  return Await({Kind::kRecords, ArgumentOf(from)}, std::move(ready));
 }
 
 ChainReader::WaitId ChainReader::AwaitTime(int64_t timestamp_ms, Ready ready) {
   return Await({Kind::kTime, timestamp_ms}, std::move(ready));
 }
 
-ChainReader::WaitId ChainReader::Await(Question question, Ready ready) {
+ChainReader::WaitId ChainReader::Await(Query query, Ready ready) {
   WaitId id = 0;
   Ready refused;
   {
@@ -184,7 +184,7 @@ ChainReader::WaitId ChainReader::Await(Question question, Ready ready) {
     if (stopped_) {
       refused = std::move(ready);
     } else {
-      waits_.emplace(id, Wait{question, std::move(ready)});
+      waits_.emplace(id, Wait{query, std::move(ready)});
     }
   }
   if (refused) {
@@ -225,63 +225,63 @@ std::map<ChainReader::WaitId, ChainReader::Wait> ChainReader::TakeWaits() {
 
 // ---- on the loop ----
 
-bool ChainReader::IsAnswered(const Question& question) const {
-  const auto& [kind, place] = question;
+bool ChainReader::IsAnswered(const Query& query) const {
+  const auto& [kind, argument] = query;
   switch (kind) {
     case Kind::kStart:
-      return KnownStart(OffsetOf(place)).has_value() || FindAnswer({kind, 0}) != nullptr;
+      return KnownStart(OffsetOf(argument)).has_value() || FindAnswer({kind, 0}) != nullptr;
     case Kind::kRecords:
-      return dependencies_.cache->Find(id_, OffsetOf(place)) != nullptr ||
-             FindAnswer(question) != nullptr;
+      return dependencies_.cache->Find(id_, OffsetOf(argument)) != nullptr ||
+             FindAnswer(query) != nullptr;
     case Kind::kTime:
-      return FindAnswer(question) != nullptr;
+      return FindAnswer(query) != nullptr;
   }
   return true;
 }
 
-// Tells whoever has an answer, and asks the next thing for the others.
+// Completes the waits that have a result, and makes the next request for the other queries.
 void ChainReader::Work() {
   std::vector<Ready> answered;
-  std::map<Question, Need> open;
+  std::map<Query, Need> open;
   {
     const base::MutexLock lock(mutex_);
     if (stopped_) return;
     std::erase_if(answers_, [now = NowMs()](const auto& one) { return one.second.until_ms < now; });
     for (auto wait = waits_.begin(); wait != waits_.end();) {
-      if (IsAnswered(wait->second.question)) {
+      if (IsAnswered(wait->second.query)) {
         answered.push_back(std::move(wait->second.ready));
         wait = waits_.erase(wait);
       } else {
-        open.emplace((wait++)->second.question, Need::kAwaited);
+        open.emplace((wait++)->second.query, Need::kAwaited);
       }
     }
-    for (auto question = wanted_.begin(); question != wanted_.end();) {
-      if (IsAnswered(*question)) {
-        question = wanted_.erase(question);
+    for (auto query = wanted_.begin(); query != wanted_.end();) {
+      if (IsAnswered(*query)) {
+        query = wanted_.erase(query);
       } else {
-        open.emplace(*question++, Need::kWanted);
+        open.emplace(*query++, Need::kWanted);
       }
     }
   }
   for (Ready& one : answered) one(absl::OkStatus());
-  for (const auto& [question, need] : open) {
-    const auto& [kind, place] = question;
-    if (kind == Kind::kStart) AskForRange(OffsetOf(place));
-    if (kind == Kind::kRecords) loader_->Load(OffsetOf(place), need);
-    if (kind == Kind::kTime) AskForTime(place);
+  for (const auto& [query, need] : open) {
+    const auto& [kind, argument] = query;
+    if (kind == Kind::kStart) RequestRange(OffsetOf(argument));
+    if (kind == Kind::kRecords) loader_->Load(OffsetOf(argument), need);
+    if (kind == Kind::kTime) RequestTime(argument);
   }
 }
 
-void ChainReader::Say(const Question& question, absl::StatusOr<Offset> answer, int64_t for_ms) {
+void ChainReader::CacheAnswer(const Query& query, absl::StatusOr<Offset> answer, int64_t for_ms) {
   const base::MutexLock lock(mutex_);
-  answers_.insert_or_assign(question, Answer{std::move(answer), NowMs() + for_ms});
+  answers_.insert_or_assign(query, Answer{std::move(answer), NowMs() + for_ms});
 }
 
-void ChainReader::AskForRange(Offset disk_start) {
+void ChainReader::RequestRange(Offset disk_start) {
   if (std::exchange(is_finding_range_, true)) return;
   const auto fail = [](ChainReader& self, const absl::Status& why) {
     self.is_finding_range_ = false;
-    self.Say({Kind::kStart, 0}, Unreachable(why), kFailureMs);
+    self.CacheAnswer({Kind::kStart, 0}, Unreachable(why), kFailureMs);
     self.Work();
   };
   const auto may = dependencies_.check_store();
@@ -311,7 +311,7 @@ void ChainReader::AskForRange(Offset disk_start) {
 
 void ChainReader::FindFirst(absl::AnyInvocable<void(absl::StatusOr<Offset>)> done) {
   if (IsRestoredFolder(folder_)) {
-    // What it is linked with may begin later by now, or be gone.
+    // Retention may have deleted some or all of the linked objects.
     return ListChainPage(
         *dependencies_.store, folder_, PageTarget::At(Offset()),
         [done = std::move(done)](const absl::StatusOr<ListedChain>& chain) mutable {
@@ -333,11 +333,11 @@ void ChainReader::SetRange(std::optional<Range> range) {
 
 void ChainReader::CancelPrefetch(Offset from) {
   const base::MutexLock lock(mutex_);
-  wanted_.erase({Kind::kRecords, Place(from)});
+  wanted_.erase({Kind::kRecords, ArgumentOf(from)});
 }
 
-void ChainReader::AskForTime(int64_t timestamp_ms) {
-  // One after the other: clients choose the times, and each takes several requests.
+void ChainReader::RequestTime(int64_t timestamp_ms) {
+  // One search at a time, because clients choose the times, and each search takes several requests.
   if (std::exchange(is_searching_time_, true)) return;
   Offset end_hint;
   {
@@ -347,9 +347,9 @@ void ChainReader::AskForTime(int64_t timestamp_ms) {
   SearchTime(*dependencies_.store, folder_, shared_from_this(), end_hint, timestamp_ms,
              [self = shared_from_this(), timestamp_ms](const absl::StatusOr<Offset>& found) {
                self->is_searching_time_ = false;
-               self->Say({Kind::kTime, timestamp_ms},
-                         found.ok() ? found : Unreachable(found.status()),
-                         found.ok() ? kTimeMs : kFailureMs);
+               self->CacheAnswer({Kind::kTime, timestamp_ms},
+                                 found.ok() ? found : Unreachable(found.status()),
+                                 found.ok() ? kTimeMs : kFailureMs);
                self->Work();
              });
 }
@@ -358,13 +358,13 @@ void ChainReader::Fail(Offset first, Offset end, const absl::Status& status) {
   dependencies_.loop->Post([self = shared_from_this()] { self->Work(); });
   const base::MutexLock lock(mutex_);
   const Answer answer{Unreachable(status), NowMs() + kFailureMs};
-  const auto tell = [&](const Question& question) CAIRN_REQUIRES(mutex_) {
-    const auto& [kind, place] = question;
-    if (kind != Kind::kRecords || OffsetOf(place) < first || OffsetOf(place) >= end) return;
-    answers_.insert_or_assign(question, answer);
+  const auto fail = [&](const Query& query) CAIRN_REQUIRES(mutex_) {
+    const auto& [kind, argument] = query;
+    if (kind != Kind::kRecords || OffsetOf(argument) < first || OffsetOf(argument) >= end) return;
+    answers_.insert_or_assign(query, answer);
   };
-  for (const auto& [id, wait] : waits_) tell(wait.question);
-  for (const Question& question : wanted_) tell(question);
+  for (const auto& [id, wait] : waits_) fail(wait.query);
+  for (const Query& query : wanted_) fail(query);
 }
 
 ;

@@ -1,10 +1,10 @@
-// ChainReader: the records of one partition as its archive has them, for readers that must not wait
-// for a store.
+// ChainReader: reads a partition's records from the archive without blocking.
 //
-// Says at once what is in memory. What is not is asked for, so that whoever looks again a little
-// later finds it, or waits to be told; two blocks are read ahead while the cache has room to spare.
+// Each query returns a cached result immediately. Otherwise it starts a request and returns
+// nullopt, and the caller polls or waits with an Await function. Two blocks are read ahead while
+// the cache has spare memory.
 //
-// Thread-safe but for what is marked. Lives in a shared_ptr, which requests to the store keep.
+// Thread-safe. Pending requests keep it alive.
 #pragma once
 
 #include <cstdint>
@@ -36,57 +36,56 @@ class ChainReader : public std::enable_shared_from_this<ChainReader> {
   using WaitId = uint64_t;
   using Ready = absl::AnyInvocable<void(absl::Status)>;
 
-  // All of it outlives the reader.
+  // All dependencies outlive the reader.
   struct Dependencies {
     env::ObjectStore* store;
     env::Clock* clock;
-    env::Executor* loop;                // on which the store is asked, and answers
+    env::Executor* loop;                // runs the store's requests and callbacks
     std::shared_ptr<BlockCache> cache;  // shared with the other partitions
-    // Whether this store is the one to be read; nullopt: not known yet. On the loop.
+    // OK if the store is this cluster's archive; nullopt if not known yet. Called on the loop.
     std::function<std::optional<absl::Status>()> check_store;
   };
   // `folder`: ChainFolder.
   ChainReader(Dependencies dependencies, std::string folder);
   ~ChainReader();
 
-  // Where the log begins: in the archive when that reaches `disk_start`, where the log on disk
-  // begins; else there. nullopt: the store was not asked yet. Errors: why it cannot be said; a
-  // moment later it is tried again.
+  // The log's first offset: the archive's if the archive reaches `disk_start`, the start of the
+  // local log, and otherwise `disk_start`. Errors: those of the store, which are cached for a
+  // second.
   absl::StatusOr<std::optional<Offset>> Start(Offset disk_start);
 
-  // Batches from the one that holds `from` on, about max_bytes of them and at least one. `from` is
-  // at or behind Start. nullopt: they are not in memory. Errors: as of Start; DATA_LOSS naming the
-  // object that is damaged or missing.
+  // At least one batch and about `max_bytes`, beginning with the batch that contains `from`.
+  // Requires from >= Start. Errors: as Start; DATA_LOSS naming a corrupt or missing object.
   enum class Use : uint8_t { kSequential, kOnce };
   absl::StatusOr<std::optional<Batches>> Read(Offset from, size_t max_bytes,
                                               Use use = Use::kSequential);
 
-  // The first offset whose record has a timestamp >= timestamp_ms; where the archive ends when
-  // there is none. Otherwise as Read.
+  // The first offset whose record has a timestamp >= timestamp_ms, or the archive's end if there is
+  // none. Errors: as Read.
   absl::StatusOr<std::optional<Offset>> FindTime(int64_t timestamp_ms);
 
-  // Call `ready` with OK, on the loop, once the function above says more than nullopt; with
-  // CANCELLED after Cancel. Exactly once, unless the reader is stopped first.
+  // These call `ready` once: with OK, on the loop, when the matching query has a result or an
+  // error; with CANCELLED after Cancel.
   WaitId AwaitStart(Offset disk_start, Ready ready);
   WaitId AwaitRecords(Offset from, Ready ready);
   WaitId AwaitTime(int64_t timestamp_ms, Ready ready);
   void Cancel(WaitId wait);
 
-  // Asks the store for nothing more, and says UNAVAILABLE from now on, also to those who wait.
+  // Makes no more requests. Pending waits and later queries fail with UNAVAILABLE.
   void Stop();
-  // The same, and nobody is told: they are gone.
+  // As Stop, but drops the pending waits without calling them.
   void Abandon();
 
  private:
   enum class Kind : uint8_t { kStart, kRecords, kTime };
-  // What somebody wants to know: an offset or a timestamp.
-  using Question = std::pair<Kind, int64_t>;
+  // The number is an offset or a timestamp.
+  using Query = std::pair<Kind, int64_t>;
   struct Wait {
-    Question question;
+    Query query;
     Ready ready;
   };
   enum class Need : uint8_t { kWanted, kAwaited };
-  // What is said of a question that no block answers, for a moment.
+  // A briefly cached error, or the result of a search by time.
   struct Answer {
     absl::StatusOr<Offset> answer;
     int64_t until_ms;
@@ -100,26 +99,26 @@ class ChainReader : public std::enable_shared_from_this<ChainReader> {
   class BlockLoader;
 
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
-  WaitId Await(Question question, Ready ready);
+  WaitId Await(Query query, Ready ready);
   std::map<WaitId, Wait> TakeWaits();
   bool is_stopped() const;
-  const Answer* FindAnswer(const Question& question) const CAIRN_REQUIRES(mutex_);
-  bool IsAnswered(const Question& question) const CAIRN_REQUIRES(mutex_);
+  const Answer* FindAnswer(const Query& query) const CAIRN_REQUIRES(mutex_);
+  bool IsAnswered(const Query& query) const CAIRN_REQUIRES(mutex_);
   std::optional<Offset> KnownStart(Offset disk_start) const CAIRN_REQUIRES(mutex_);
-  // Has it answered, though nobody waits.
-  void Want(const Question& question);
+  // Starts a query for which nobody waits.
+  void Prefetch(const Query& query);
   void ReadAhead(Offset from);
 
   // ---- on the loop ----
   void Work();
-  void AskForRange(Offset disk_start);
-  void AskForTime(int64_t timestamp_ms);
-  // Where the first object is; 0: there is none.
+  void RequestRange(Offset disk_start);
+  void RequestTime(int64_t timestamp_ms);
+  // The first object's offset, or 0 if there is none.
   void FindFirst(absl::AnyInvocable<void(absl::StatusOr<Offset>)> done);
   void SetRange(std::optional<Range> range);
   void CancelPrefetch(Offset from);
-  void Say(const Question& question, absl::StatusOr<Offset> answer, int64_t for_ms);
-  // Tells why to all who wait for records in [first, end).
+  void CacheAnswer(const Query& query, absl::StatusOr<Offset> answer, int64_t for_ms);
+  // Fails the queries for records in [first, end).
   void Fail(Offset first, Offset end, const absl::Status& status);
 
   const Dependencies dependencies_;
@@ -135,8 +134,8 @@ class ChainReader : public std::enable_shared_from_this<ChainReader> {
   bool stopped_ CAIRN_GUARDED_BY(mutex_) = false;
   WaitId last_wait_ CAIRN_GUARDED_BY(mutex_) = 0;
   std::map<WaitId, Wait> waits_ CAIRN_GUARDED_BY(mutex_);
-  std::set<Question> wanted_ CAIRN_GUARDED_BY(mutex_);  // nobody waits for the answer
-  std::map<Question, Answer> answers_ CAIRN_GUARDED_BY(mutex_);
+  std::set<Query> wanted_ CAIRN_GUARDED_BY(mutex_);  // queries without a waiter
+  std::map<Query, Answer> answers_ CAIRN_GUARDED_BY(mutex_);
   std::optional<Range> range_ CAIRN_GUARDED_BY(mutex_);
 };
 

@@ -42,18 +42,18 @@ class ChainReaderTest : public testing::Test {
     executor_.RunFor(kSecondNs);
   }
 
-  // Waits as a consumer does, and returns what it is told in the end.
+  // Waits as a consumer does, and returns the final result.
   absl::StatusOr<ChainReader::Batches> Read(Offset from, size_t max_bytes = 1 << 20) {
     for (int tries = 0; tries < 10; ++tries) {
       const auto read = reader_->Read(from, max_bytes);
       if (!read.ok()) return read.status();
       if (*read) return **read;
-      bool told = false;
-      reader_->AwaitRecords(from, [&](const absl::Status&) { told = true; });
+      bool notified = false;
+      reader_->AwaitRecords(from, [&](const absl::Status&) { notified = true; });
       executor_.RunFor(kSecondNs / 2);
-      EXPECT_TRUE(told);
+      EXPECT_TRUE(notified);
     }
-    return absl::InternalError("told of records again and again, and there are none");
+    return absl::InternalError("notified of records again and again, and there are none");
   }
   absl::StatusOr<std::optional<Offset>> Start(Offset disk_start) {
     reader_->AwaitStart(disk_start, [](const absl::Status&) {});
@@ -99,7 +99,7 @@ TEST_F(ChainReaderTest, ReadsAChainFromItsBeginningToItsEnd) {
   EXPECT_EQ(batches->front().header.base_offset, Offset(2));
 }
 
-TEST_F(ChainReaderTest, WhatIsDamagedOnItsWayIsReadAgain) {
+TEST_F(ChainReaderTest, RetriesACorruptDownload) {
   AddObject(3);
   store_.FlipNextBit(true);
   ASSERT_TRUE(Start(Offset(6)).ok());
@@ -115,7 +115,7 @@ TEST_F(ChainReaderTest, AnswersAtLeastOneBatchWhateverTheLimit) {
   EXPECT_EQ(Read(Offset(0))->size(), 3u);
 }
 
-TEST_F(ChainReaderTest, ReadsAheadForWhoeverGoesOn) {
+TEST_F(ChainReaderTest, ReadsAheadForASequentialReader) {
   AddObject(12, 1 << 20);
   ASSERT_TRUE(Start(Offset(24)).ok());
   const auto first = Read(Offset(0), 100 << 20);
@@ -134,7 +134,7 @@ TEST_F(ChainReaderTest, TheLogBeginsWhereTheArchiveDoes) {
   EXPECT_EQ(*Start(Offset(9)), Offset(9));
 }
 
-TEST_F(ChainReaderTest, BeforeAGapThereIsNothing) {
+TEST_F(ChainReaderTest, TheLogBeginsAfterTheLastSkip) {
   AddObject(2);
   AddSkip(Offset(50));
   AddObject(2);
@@ -142,7 +142,7 @@ TEST_F(ChainReaderTest, BeforeAGapThereIsNothing) {
   ExpectAll(Offset(50));
 }
 
-TEST_F(ChainReaderTest, WhatIsWrittenMeanwhileIsRead) {
+TEST_F(ChainReaderTest, ReadsNewlyUploadedObjects) {
   AddObject(1);
   ExpectAll(Offset(0));
   AddObject(1);
@@ -150,7 +150,7 @@ TEST_F(ChainReaderTest, WhatIsWrittenMeanwhileIsRead) {
   ExpectAll(Offset(0));
 }
 
-TEST_F(ChainReaderTest, SaysWhyItCannotTellAndTriesAgain) {
+TEST_F(ChainReaderTest, ReportsAnOutageAndRetries) {
   AddObject(1);
   store_.SetFailure(absl::UnavailableError("no route"));
   EXPECT_EQ(base::GetErrorInfo(Start(Offset(2)).status())->reason,
@@ -162,7 +162,7 @@ TEST_F(ChainReaderTest, SaysWhyItCannotTellAndTriesAgain) {
   ExpectAll(Offset(0));
 }
 
-TEST_F(ChainReaderTest, AsksNoStoreThatIsNotTheRightOne) {
+TEST_F(ChainReaderTest, DoesNotReadTheWrongStore) {
   AddObject(1);
   is_right_store_.reset();
   EXPECT_EQ(*Start(Offset(2)), std::nullopt);
@@ -198,10 +198,10 @@ TEST_F(ChainReaderTest, FindsRecordsByTheirTime) {
   // Record N has the time 1000 + N.
   for (int i = 0; i < 20; ++i) AddObject(3);
   const auto find = [&](int64_t timestamp_ms) {
-    bool told = false;
-    reader_->AwaitTime(timestamp_ms, [&](const absl::Status& status) { told = status.ok(); });
+    bool notified = false;
+    reader_->AwaitTime(timestamp_ms, [&](const absl::Status& status) { notified = status.ok(); });
     executor_.RunFor(kSecondNs);
-    EXPECT_TRUE(told);
+    EXPECT_TRUE(notified);
     return *reader_->FindTime(timestamp_ms);
   };
   for (const uint64_t offset : {0, 1, 5, 6, 59, 118, 119}) {
@@ -211,7 +211,7 @@ TEST_F(ChainReaderTest, FindsRecordsByTheirTime) {
   EXPECT_EQ(find(5'000), end_.offset);
 }
 
-TEST_F(ChainReaderTest, WhoeverCancelsOrIsStoppedIsTold) {
+TEST_F(ChainReaderTest, CancelAndStopCompleteTheWaits) {
   AddObject(1);
   absl::Status cancelled;
   absl::Status stopped;
@@ -283,7 +283,7 @@ class BlockCacheTest : public testing::Test {
   int64_t now_ms_ = 100'000;
 };
 
-TEST_F(BlockCacheTest, ForgetsWhatWasNotLookedAtForLongest) {
+TEST_F(BlockCacheTest, EvictsTheLeastRecentlyUsedBlock) {
   for (const uint64_t first : {0, 10, 20}) Load(first);
   for (const uint64_t first : {0, 10, 20, 0}) Finish(first);
   Load(30);

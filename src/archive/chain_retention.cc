@@ -15,19 +15,18 @@
 namespace cairn::archive {
 namespace {
 
-// After a failure, and for a chain that had one object.
-constexpr int64_t kLookAgainMs = 60'000;
-// After a removal that the store refused: `cluster why` says so until one succeeds.
+// The delay after a failure, or after finding only one object.
+constexpr int64_t kRecheckMs = 60'000;
+// The delay after a rejected deletion, which `cluster why` reports until one succeeds.
 constexpr int64_t kRemoveAgainMs = 10'000;
-// An object that seems to be of a later time than this was written by a wrong clock, and must not
-// stay for ever.
-constexpr int64_t kMostAheadMs = 86'400'000;
-// How often the beginning of the chain is compared with what was noted, also while nothing is to be
-// removed; and while it is missing: somebody may have put it back, or accepted the loss.
-constexpr int64_t kLookForLossMs = 86'400'000;
-constexpr int64_t kLookForLostMs = 600'000;
-// How often it is noted at most what was deleted. Some programs delete twice a minute.
-constexpr int64_t kNoteEveryMs = 60'000;
+// An object dated further in the future was written with a wrong clock, and must still expire.
+constexpr int64_t kMaxFutureMs = 86'400'000;
+// How often the chain is compared with its start marker: normally, and while records are missing,
+// because an operator may restore them or accept the loss.
+constexpr int64_t kLossCheckMs = 86'400'000;
+constexpr int64_t kLossRecheckMs = 600'000;
+// The minimum interval between markers for deleted records. Some clients delete twice a minute.
+constexpr int64_t kMarkerIntervalMs = 60'000;
 // Usually one object expires at a time. While deletions follow each other within kBacklogMs, their
 // batches grow.
 constexpr int64_t kBacklogMs = 10'000;
@@ -38,88 +37,88 @@ std::string FolderOf(const std::string& object) { return object.substr(0, object
 
 }  // namespace
 
-bool ChainRetention::IsDue(const log::RetentionPolicy& policy, const Behind& behind) const {
-  if (busy_ || !behind.chain_end || *behind.chain_end == Offset(0)) return false;
-  // A restore brings back what is not noted yet.
-  if (DeletionToNote(policy, behind)) return true;
+bool ChainRetention::IsDue(const log::RetentionPolicy& policy, const LogExtent& extent) const {
+  if (busy_ || !extent.chain_end || *extent.chain_end == Offset(0)) return false;
+  // A restore would bring back deleted records that the marker does not cover.
+  if (DeletionToMark(policy, extent)) return true;
   if (NowMs() < not_before_ms_) return false;
-  if (!oldest_ || removed_oldest_ || !removal_.ok() || NowMs() >= next_look_ms_) return true;
+  if (!oldest_ || removed_oldest_ || !removal_.ok() || NowMs() >= next_check_ms_) return true;
   const ObjectSummary& oldest = oldest_->summary;
   const bool is_deleted = oldest.end.offset <= policy.deleted_before;
   if (policy.ms < 0 && policy.bytes < 0 && !is_deleted) return false;
   if (NowMs() >= heir_ms_) return true;
-  if (oldest_->is_last) return *behind.chain_end > oldest.end.offset;
-  return IsExpired(oldest, policy, behind);
+  if (oldest_->is_last) return *extent.chain_end > oldest.end.offset;
+  return IsExpired(oldest, policy, extent);
 }
 
 bool ChainRetention::IsExpired(const ObjectSummary& object, const log::RetentionPolicy& policy,
-                               const Behind& behind) const {
+                               const LogExtent& extent) const {
   const std::optional<int64_t> now_ms = dependencies_.clock->ExpiryMs();
   if (!now_ms) return false;
   const int64_t age_ms = *now_ms - object.written_ms;
-  if (age_ms < dependencies_.least_age_ms && age_ms > -kMostAheadMs) return false;
+  if (age_ms < dependencies_.least_age_ms && age_ms > -kMaxFutureMs) return false;
   if (object.is_skip() || object.end.offset <= policy.deleted_before) return true;
   // Records without timestamps expire by the time at which they were archived.
   const bool lacks_timestamps = object.max_timestamp_ms.value_or(0) < 0;
   const auto newest_ms = lacks_timestamps ? object.written_ms : object.max_timestamp_ms;
   if (policy.ms >= 0 && newest_ms < *now_ms - policy.ms) return true;
-  // The sizes are those since the chain began. Objects of an older program do not have them.
+  // These sizes are cumulative. Objects of early releases lack them.
   if (policy.bytes < 0 || object.end.bytes == 0) return false;
-  const uint64_t rest = behind.chain_bytes - object.end.bytes + behind.waiting_bytes;
-  return behind.chain_bytes >= object.end.bytes && rest >= static_cast<uint64_t>(policy.bytes);
+  const uint64_t rest = extent.chain_bytes - object.end.bytes + extent.waiting_bytes;
+  return extent.chain_bytes >= object.end.bytes && rest >= static_cast<uint64_t>(policy.bytes);
 }
 
-std::optional<ChainRetention::Kept> ChainRetention::kept(const Behind& behind) const {
+std::optional<ChainRetention::Kept> ChainRetention::kept(const LogExtent& extent) const {
   if (!oldest_) return std::nullopt;
   const ObjectSummary& oldest = oldest_->summary;
   Kept kept{.start = oldest.is_skip() ? oldest.end.offset : oldest.first_offset};
   if (!oldest.has_entries() || oldest.end.bytes > 0) {
-    kept.bytes = oldest_->object.size_bytes + behind.chain_bytes -
-                 std::min(oldest.end.bytes, behind.chain_bytes);
+    kept.bytes = oldest_->object.size_bytes + extent.chain_bytes -
+                 std::min(oldest.end.bytes, extent.chain_bytes);
   }
   return kept;
 }
 
-void ChainRetention::Work(const log::RetentionPolicy& policy, const Behind& behind,
+void ChainRetention::Work(const log::RetentionPolicy& policy, const LogExtent& extent,
                           absl::AnyInvocable<void(absl::Status)> done) {
-  // A refusal counts only while there is something to remove.
+  // A failed deletion is reported only while there is something to delete.
   absl::Status refusal = std::exchange(removal_, absl::OkStatus());
-  if (!refusal.ok() && !IsDue(policy, behind)) return done(absl::OkStatus());
+  if (!refusal.ok() && !IsDue(policy, extent)) return done(absl::OkStatus());
   removal_ = std::move(refusal);
   busy_ = true;
   done_ = std::move(done);
-  if (const auto start = DeletionToNote(policy, behind)) return NoteDeletion(*start);
-  const bool looks = !oldest_ || removed_oldest_ || oldest_->is_last ||
-                     NowMs() >= std::min(next_look_ms_, heir_ms_);
-  if (looks) return Look();
-  if (!oldest_->summary.is_link()) return ListCandidates(policy, behind);
+  if (const auto start = DeletionToMark(policy, extent)) return MarkDeletion(*start);
+  const bool is_outdated = !oldest_ || removed_oldest_ || oldest_->is_last ||
+                           NowMs() >= std::min(next_check_ms_, heir_ms_);
+  if (is_outdated) return FindOldest();
+  if (!oldest_->summary.is_link()) return ListCandidates(policy, extent);
   // Without the link, objects that were inherited since the last check would never be removed.
   CheckInheritance(*oldest_, [self = shared_from_this(), policy](bool inherits) {
-    inherits ? self->Look() : self->Remove(policy, self->OldestOnly());
+    inherits ? self->FindOldest() : self->Remove(policy, self->OldestOnly());
   });
 }
 
-std::optional<Offset> ChainRetention::DeletionToNote(const log::RetentionPolicy& policy,
-                                                     const Behind& behind) const {
-  if (!noted_ || !behind.chain_end || NowMs() < next_note_ms_) return std::nullopt;
-  // What is not archived yet needs no note: the chain has a gap there.
-  const Offset start = std::min(policy.deleted_before, *behind.chain_end);
-  return start > *noted_ ? std::optional(start) : std::nullopt;
+std::optional<Offset> ChainRetention::DeletionToMark(const log::RetentionPolicy& policy,
+                                                     const LogExtent& extent) const {
+  if (!marker_ || !extent.chain_end || NowMs() < next_marker_ms_) return std::nullopt;
+  // Records that were never archived need no marker: the chain skips them.
+  const Offset start = std::min(policy.deleted_before, *extent.chain_end);
+  return start > *marker_ ? std::optional(start) : std::nullopt;
 }
 
-void ChainRetention::NoteDeletion(Offset start) {
-  next_note_ms_ = NowMs() + kNoteEveryMs;
-  NoteStart(*dependencies_.store, folder_, start,
-            [self = shared_from_this(), start](const absl::Status& noted) {
-              if (noted.ok()) {
-                DropStartNote(*self->dependencies_.store, self->folder_, *self->noted_);
-                self->noted_ = start;
-              }
-              self->Finish(noted);
-            });
+void ChainRetention::MarkDeletion(Offset start) {
+  next_marker_ms_ = NowMs() + kMarkerIntervalMs;
+  PutStartMarker(*dependencies_.store, folder_, start,
+                 [self = shared_from_this(), start](const absl::Status& marked) {
+                   if (marked.ok()) {
+                     DeleteStartMarker(*self->dependencies_.store, self->folder_, *self->marker_);
+                     self->marker_ = start;
+                   }
+                   self->Finish(marked);
+                 });
 }
 
-void ChainRetention::Look() {
+void ChainRetention::FindOldest() {
   links_ = 0;
   link_end_ = ListedChain::kNoEnd;
   dependencies_.store->List(
@@ -127,8 +126,8 @@ void ChainRetention::Look() {
       [self = shared_from_this()](const absl::StatusOr<std::vector<env::ObjectInfo>>& listed) {
         if (!listed.ok()) return self->Finish(listed.status());
         if (listed->empty()) {
-          // It had some: nobody works on a chain without them.
-          self->missing_ = Missing{.from = self->noted_.value_or(Offset()), .to = std::nullopt};
+          // Retention runs only for a chain that has had objects.
+          self->missing_ = Missing{.from = self->marker_.value_or(Offset()), .to = std::nullopt};
           return self->Finish(absl::NotFoundError("the chain has no objects"));
         }
         const env::ObjectInfo oldest = listed->front();
@@ -136,56 +135,58 @@ void ChainRetention::Look() {
         if (!first)
           return self->Finish(absl::DataLossError(oldest.name + " is not an archive object"));
         self->CheckStart(*first, [self, oldest, is_last = listed->size() < 2] {
-          self->TakeOldest(oldest, is_last);
+          self->ReadOldest(oldest, is_last);
         });
       });
 }
 
 void ChainRetention::CheckStart(Offset first, absl::AnyInvocable<void()> next) {
-  next_look_ms_ = NowMs() + kLookForLossMs;
-  if (noted_ && first <= *noted_) {
+  next_check_ms_ = NowMs() + kLossCheckMs;
+  if (marker_ && first <= *marker_) {
     missing_.reset();
     return next();
   }
   FindStart(*dependencies_.store, folder_,
             [self = shared_from_this(), first,
-             next = std::move(next)](const absl::StatusOr<std::optional<Offset>>& noted) mutable {
-              if (!noted.ok()) return self->Finish(noted.status());
-              if (*noted) {
-                self->JudgeStart(first, **noted);
+             next = std::move(next)](const absl::StatusOr<std::optional<Offset>>& marked) mutable {
+              if (!marked.ok()) return self->Finish(marked.status());
+              if (*marked) {
+                self->CompareStart(first, **marked);
                 return next();
               }
-              // Written by a program without notes: what it removed is not known any more.
-              NoteStart(*self->dependencies_.store, self->folder_, first,
-                        [self, first, next = std::move(next)](const absl::Status& done) mutable {
-                          if (!done.ok()) return self->Finish(done);
-                          self->JudgeStart(first, first);
-                          next();
-                        });
+              // An early release wrote this chain without markers, so its current start is
+              // accepted.
+              PutStartMarker(
+                  *self->dependencies_.store, self->folder_, first,
+                  [self, first, next = std::move(next)](const absl::Status& done) mutable {
+                    if (!done.ok()) return self->Finish(done);
+                    self->CompareStart(first, first);
+                    next();
+                  });
             });
 }
 
-void ChainRetention::JudgeStart(Offset first, Offset noted) {
-  noted_ = noted;
+void ChainRetention::CompareStart(Offset first, Offset marked) {
+  marker_ = marked;
   missing_.reset();
-  if (first <= noted) return;
-  missing_ = Missing{.from = noted, .to = first};
-  next_look_ms_ = NowMs() + kLookForLostMs;
+  if (first <= marked) return;
+  missing_ = Missing{.from = marked, .to = first};
+  next_check_ms_ = NowMs() + kLossRecheckMs;
 }
 
-void ChainRetention::TakeOldest(const env::ObjectInfo& object, bool is_last) {
+void ChainRetention::ReadOldest(const env::ObjectInfo& object, bool is_last) {
   ReadTail(*dependencies_.store, object,
            [self = shared_from_this(), object, is_last](const absl::StatusOr<ObjectTail>& tail) {
              if (!tail.ok()) return self->Finish(tail.status());
              Oldest oldest{.object = object, .summary = tail->summary, .is_last = is_last};
-             oldest.summary.is_link() ? self->Follow(oldest) : self->Take(std::move(oldest));
+             oldest.summary.is_link() ? self->Follow(oldest) : self->SetOldest(std::move(oldest));
            });
 }
 
-void ChainRetention::Take(Oldest oldest) {
-  // By then it may not be the last one any more.
-  if (oldest.is_last) not_before_ms_ = NowMs() + kLookAgainMs;
-  heir_ms_ = oldest.summary.is_link() ? NowMs() + kLookForHeirMs : INT64_MAX;
+void ChainRetention::SetOldest(Oldest oldest) {
+  // Another object may have been uploaded by then.
+  if (oldest.is_last) not_before_ms_ = NowMs() + kRecheckMs;
+  heir_ms_ = oldest.summary.is_link() ? NowMs() + kHeirCheckMs : INT64_MAX;
   oldest_ = std::move(oldest);
   removed_oldest_ = false;
   Finish(absl::OkStatus());
@@ -198,7 +199,7 @@ void ChainRetention::Follow(const Oldest& link) {
   }
   link_end_ = std::min(link_end_, link.summary.end.offset);
   CheckInheritance(link, [self = shared_from_this(), link](bool inherits) {
-    inherits ? self->LookAtOrigin(link) : self->Take(link);
+    inherits ? self->FindOldestInOrigin(link) : self->SetOldest(link);
   });
 }
 
@@ -214,7 +215,7 @@ void ChainRetention::CheckInheritance(const Oldest& link, absl::AnyInvocable<voi
            });
 }
 
-void ChainRetention::LookAtOrigin(const Oldest& link) {
+void ChainRetention::FindOldestInOrigin(const Oldest& link) {
   const std::string& origin = link.summary.origin;
   dependencies_.store->List(
       origin, "", 1,
@@ -225,26 +226,26 @@ void ChainRetention::LookAtOrigin(const Oldest& link) {
                                ? std::nullopt
                                : ParseObjectName(link.summary.origin, listed->front().name);
         if (first && *first < link.summary.end.offset) {
-          return self->TakeOldest(listed->front(), false);
+          return self->ReadOldest(listed->front(), false);
         }
         // The link is a gap only if retention has removed its objects. Missing ones may come back.
         FindStart(*self->dependencies_.store, link.summary.origin,
                   [self, link](const absl::StatusOr<std::optional<Offset>>& start) mutable {
                     if (!start.ok()) return self->Finish(start.status());
                     if (*start >= link.summary.end.offset) link.summary.origin.clear();
-                    self->Take(std::move(link));
+                    self->SetOldest(std::move(link));
                   });
       });
 }
 
-void ChainRetention::ListCandidates(const log::RetentionPolicy& policy, const Behind& behind) {
+void ChainRetention::ListCandidates(const log::RetentionPolicy& policy, const LogExtent& extent) {
   const bool has_backlog = last_batch_ > 0 && NowMs() - last_batch_ms_ < kBacklogMs;
-  if (!has_backlog || !behind.tolerates_gaps) return Remove(policy, OldestOnly());
+  if (!has_backlog || !extent.tolerates_gaps) return Remove(policy, OldestOnly());
   const std::string folder = FolderOf(oldest_->object.name);
   ListPage(
       *dependencies_.store, folder, oldest_->summary.end.offset,
       std::min(last_batch_ * kBatchGrowth, kMaxDeletionBatch),
-      [self = shared_from_this(), folder, policy, behind](const absl::StatusOr<FolderPage>& page) {
+      [self = shared_from_this(), folder, policy, extent](const absl::StatusOr<FolderPage>& page) {
         if (!page.ok()) return self->Finish(page.status());
         std::vector<env::ObjectInfo> candidates;
         // The last listed object may be the chain's last, which must stay.
@@ -253,22 +254,22 @@ void ChainRetention::ListCandidates(const log::RetentionPolicy& policy, const Be
           if (object.first >= self->link_end_) break;
           candidates.push_back({ObjectName(folder, object.first), object.size_bytes});
         }
-        self->SelectExpired(candidates, policy, behind);
+        self->SelectExpired(candidates, policy, extent);
       });
 }
 
 // The batch ends before the first object that is unreadable, has not expired, or follows a gap.
 void ChainRetention::SelectExpired(const std::vector<env::ObjectInfo>& candidates,
-                                   const log::RetentionPolicy& policy, const Behind& behind) {
+                                   const log::RetentionPolicy& policy, const LogExtent& extent) {
   const auto self = shared_from_this();
   const auto summaries =
       std::make_shared<std::vector<std::optional<ObjectSummary>>>(candidates.size());
-  const auto examine = [self, summaries, candidates, policy, behind](size_t i, RequestDone done) {
+  const auto examine = [self, summaries, candidates, policy, extent](size_t i, RequestDone done) {
     ReadTail(*self->dependencies_.store, candidates[i],
-             [self, summaries, policy, behind, i,
+             [self, summaries, policy, extent, i,
               then = std::move(done)](const absl::StatusOr<ObjectTail>& tail) mutable {
                if (!tail.ok()) return then(tail.status());
-               if (!self->IsExpired(tail->summary, policy, behind))
+               if (!self->IsExpired(tail->summary, policy, extent))
                  return then(absl::CancelledError());
                (*summaries)[i] = tail->summary;
                then(absl::OkStatus());
@@ -288,20 +289,20 @@ void ChainRetention::SelectExpired(const std::vector<env::ObjectInfo>& candidate
 }
 
 void ChainRetention::Remove(const log::RetentionPolicy& policy, const Expired& expired) {
-  dependencies_.confirm(
-      policy, [self = shared_from_this(), expired](const absl::Status& confirmed) {
-        if (!confirmed.ok()) return self->Finish(confirmed);
-        // That of another cluster's chain, when this one has inherited it.
-        const std::string folder = FolderOf(self->oldest_->object.name);
-        const Offset end = expired.end;
-        if (folder == self->folder_ && self->noted_ && end <= *self->noted_) {
-          return self->RemoveNow(folder, expired);
-        }
-        NoteStart(*self->dependencies_.store, folder, end,
-                  [self, folder, expired](const absl::Status& noted) {
-                    noted.ok() ? self->RemoveNow(folder, expired) : self->FailToRemove(noted);
-                  });
-      });
+  dependencies_.confirm(policy, [self = shared_from_this(),
+                                 expired](const absl::Status& confirmed) {
+    if (!confirmed.ok()) return self->Finish(confirmed);
+    // This may be a folder of an inherited archive.
+    const std::string folder = FolderOf(self->oldest_->object.name);
+    const Offset end = expired.end;
+    if (folder == self->folder_ && self->marker_ && end <= *self->marker_) {
+      return self->RemoveNow(folder, expired);
+    }
+    PutStartMarker(*self->dependencies_.store, folder, end,
+                   [self, folder, expired](const absl::Status& marked) {
+                     marked.ok() ? self->RemoveNow(folder, expired) : self->FailToRemove(marked);
+                   });
+  });
 }
 
 void ChainRetention::RemoveNow(const std::string& folder, const Expired& expired) {
@@ -320,18 +321,18 @@ void ChainRetention::RemoveNow(const std::string& folder, const Expired& expired
         self->removed_oldest_ = true;
         const bool own = folder == self->folder_;
         const bool again = self->wrote_ && self->wrote_->chain_folder == folder;
-        const auto before = own     ? self->noted_
+        const auto before = own     ? self->marker_
                             : again ? std::optional(self->wrote_->start)
                                     : std::nullopt;
-        if (before && *before < end) DropStartNote(*self->dependencies_.store, folder, *before);
-        if (own) self->noted_ = std::max(self->noted_.value_or(end), end);
-        self->wrote_ = StartNote{.chain_folder = folder, .start = end};
+        if (before && *before < end) DeleteStartMarker(*self->dependencies_.store, folder, *before);
+        if (own) self->marker_ = std::max(self->marker_.value_or(end), end);
+        self->wrote_ = StartMarker{.chain_folder = folder, .start = end};
         self->Finish(status);
       });
 }
 
 void ChainRetention::FailToRemove(const absl::Status& status) {
-  // A store that does not answer is reported as that, and may have removed it.
+  // An outage is reported separately, and the deletion may have succeeded.
   removal_ = absl::IsUnavailable(status) ? absl::OkStatus() : status;
   removed_oldest_ = true;
   Finish(status);
@@ -339,7 +340,7 @@ void ChainRetention::FailToRemove(const absl::Status& status) {
 
 void ChainRetention::Finish(const absl::Status& status) {
   busy_ = false;
-  if (!status.ok()) not_before_ms_ = NowMs() + (removal_.ok() ? kLookAgainMs : kRemoveAgainMs);
+  if (!status.ok()) not_before_ms_ = NowMs() + (removal_.ok() ? kRecheckMs : kRemoveAgainMs);
   std::exchange(done_, nullptr)(status);
 }
 

@@ -27,14 +27,14 @@ class ChainRetentionTest : public testing::Test {
     executor_.RunFor(kSecondNs);
   }
 
-  static ChainRetention::Behind Behind(const ChainEnd& end, uint64_t waiting_bytes = 0) {
+  static ChainRetention::LogExtent LogExtent(const ChainEnd& end, uint64_t waiting_bytes = 0) {
     return {.chain_end = end.offset, .chain_bytes = end.bytes, .waiting_bytes = waiting_bytes};
   }
-  // As the owner does, for a while. Returns where the chain begins then.
+  // Runs retention for a while, and returns the chain's first offset.
   Offset Apply(const log::RetentionPolicy& policy, uint64_t waiting_bytes = 0) {
     for (int i = 0; i < 200; ++i) {
-      if (retention_->IsDue(policy, Behind(end_, waiting_bytes)))
-        retention_->Work(policy, Behind(end_, waiting_bytes), [](const auto&) {});
+      if (retention_->IsDue(policy, LogExtent(end_, waiting_bytes)))
+        retention_->Work(policy, LogExtent(end_, waiting_bytes), [](const auto&) {});
       executor_.RunFor(kSecondNs);
     }
     return *ParseObjectName(folder_, Names(folder_).front());
@@ -47,7 +47,7 @@ class ChainRetentionTest : public testing::Test {
     }
     return names;
   }
-  // As a rule of the bucket does.
+  // Simulates a lifecycle rule.
   void RemoveFirst() {
     store_.Delete(Names(folder_).front(), [](const auto&) {});
     executor_.RunFor(kSecondNs);
@@ -71,20 +71,20 @@ class ChainRetentionTest : public testing::Test {
       folder_);
 };
 
-TEST_F(ChainRetentionTest, KeepsAllUnlessItIsToldOtherwise) {
+TEST_F(ChainRetentionTest, KeepsEverythingWithinTheLimits) {
   EXPECT_EQ(Apply({}), Offset(0));
   EXPECT_EQ(Apply({.bytes = 1 << 20}), Offset(0));
 }
 
-TEST_F(ChainRetentionTest, SaysWhatTheArchiveHas) {
-  EXPECT_FALSE(retention_->kept(Behind(end_)).has_value()) << "nobody has looked yet";
+TEST_F(ChainRetentionTest, ReportsTheRetainedRange) {
+  EXPECT_FALSE(retention_->kept(LogExtent(end_)).has_value()) << "nobody has looked yet";
   Apply({});
-  const auto all = retention_->kept(Behind(end_));
+  const auto all = retention_->kept(LogExtent(end_));
   ASSERT_TRUE(all.has_value());
   EXPECT_EQ(all->start, Offset(0));
   EXPECT_GE(all->bytes, end_.bytes);
   Apply({.bytes = 0});
-  const auto last = retention_->kept(Behind(end_));
+  const auto last = retention_->kept(LogExtent(end_));
   ASSERT_TRUE(last.has_value());
   EXPECT_EQ(last->start, Offset(30));
   EXPECT_LT(last->bytes, *all->bytes / 2);
@@ -93,13 +93,13 @@ TEST_F(ChainRetentionTest, SaysWhatTheArchiveHas) {
 TEST_F(ChainRetentionTest, AsksNothingWhileNothingChanges) {
   Apply({.bytes = 0});
   executor_.RunFor(3600 * kSecondNs);
-  EXPECT_FALSE(retention_->IsDue({.bytes = 0}, Behind(end_)));
+  EXPECT_FALSE(retention_->IsDue({.bytes = 0}, LogExtent(end_)));
   ChainEnd next = end_;
   next.offset += 10;
-  EXPECT_TRUE(retention_->IsDue({.bytes = 0}, Behind(next)));
+  EXPECT_TRUE(retention_->IsDue({.bytes = 0}, LogExtent(next)));
 }
 
-TEST_F(ChainRetentionTest, RemovesWhatIsTooOldButTheLastObject) {
+TEST_F(ChainRetentionTest, DeletesExpiredObjectsExceptTheLast) {
   // The records of the second object end with the time 1019 ms.
   const int64_t now_ms = clock_.WallMs();
   EXPECT_EQ(Apply({.ms = now_ms - 1'015}), Offset(40 - 10));
@@ -122,7 +122,7 @@ TEST_F(ChainRetentionTest, ObjectsWithoutTimestampsExpireByTheTimeOfArchiving) {
   EXPECT_EQ(Apply({.ms = 3'600'000}), Offset(41));
 }
 
-TEST_F(ChainRetentionTest, RemovesWhatAClientHasDeletedAndNotesTheRest) {
+TEST_F(ChainRetentionTest, DeletedRecordsAdvanceTheStartMarker) {
   EXPECT_EQ(Apply({.deleted_before = Offset(25)}), Offset(20));
   EXPECT_EQ(Names(StartFolder(folder_)),
             std::vector<std::string>{ObjectName(StartFolder(folder_), Offset(25))})
@@ -133,10 +133,10 @@ TEST_F(ChainRetentionTest, RemovesWhatAClientHasDeletedAndNotesTheRest) {
   EXPECT_EQ(Names(StartFolder(folder_)),
             std::vector<std::string>{ObjectName(StartFolder(folder_), Offset(40))});
   executor_.RunFor(600 * kSecondNs);
-  EXPECT_FALSE(retention_->IsDue({.deleted_before = Offset(50)}, Behind(end_)));
+  EXPECT_FALSE(retention_->IsDue({.deleted_before = Offset(50)}, LogExtent(end_)));
 }
 
-TEST_F(ChainRetentionTest, RemovesWhatIsTooMuch) {
+TEST_F(ChainRetentionTest, EnforcesTheSizeLimit) {
   const auto one = static_cast<int64_t>(end_.bytes / 4);
   EXPECT_EQ(Apply({.bytes = 3 * one}), Offset(10));
   // What is not archived yet counts as well.
@@ -144,7 +144,7 @@ TEST_F(ChainRetentionTest, RemovesWhatIsTooMuch) {
   EXPECT_EQ(retention_->removed(), 2u);
 }
 
-// Somebody who was not answered may still write it again.
+// An upload that timed out may still arrive.
 TEST_F(ChainRetentionTest, KeepsWhatWasWrittenAMomentAgo) {
   const int64_t written_ms = 5;  // as the fixture says
   const auto retention = std::make_shared<ChainRetention>(
@@ -156,12 +156,12 @@ TEST_F(ChainRetentionTest, KeepsWhatWasWrittenAMomentAgo) {
       folder_);
   retention->Work({}, {}, [](const auto&) {});
   executor_.RunFor(50 * kSecondNs);
-  EXPECT_FALSE(retention->IsDue({.bytes = 0}, Behind(end_)));
+  EXPECT_FALSE(retention->IsDue({.bytes = 0}, LogExtent(end_)));
   executor_.RunFor(10 * kSecondNs);
-  EXPECT_TRUE(retention->IsDue({.bytes = 0}, Behind(end_)));
+  EXPECT_TRUE(retention->IsDue({.bytes = 0}, LogExtent(end_)));
 }
 
-TEST_F(ChainRetentionTest, AWrongClockOfTheWriterKeepsNothingForEver) {
+TEST_F(ChainRetentionTest, ObjectsDatedInTheFutureExpire) {
   const auto retention = std::make_shared<ChainRetention>(
       ChainRetention::Dependencies{
           .store = &store_,
@@ -172,7 +172,7 @@ TEST_F(ChainRetentionTest, AWrongClockOfTheWriterKeepsNothingForEver) {
   clock_.SetWallMs(5 - 2 * 86'400'000);  // the objects are of the day after tomorrow
   retention->Work({}, {}, [](const auto&) {});
   executor_.RunFor(kSecondNs);
-  EXPECT_TRUE(retention->IsDue({.bytes = 0}, Behind(end_)));
+  EXPECT_TRUE(retention->IsDue({.bytes = 0}, LogExtent(end_)));
 }
 
 // Partitions of another cluster, restored from the first 35 records here.
@@ -201,8 +201,8 @@ class HeirTest : public ChainRetentionTest {
   }
   void Retain(const Restored& chain, const log::RetentionPolicy& policy, int seconds) {
     for (int i = 0; i < seconds; ++i) {
-      if (chain.retention->IsDue(policy, Behind(chain.end))) {
-        chain.retention->Work(policy, Behind(chain.end), [](const auto&) {});
+      if (chain.retention->IsDue(policy, LogExtent(chain.end))) {
+        chain.retention->Work(policy, LogExtent(chain.end), [](const auto&) {});
       }
       executor_.RunFor(kSecondNs);
     }
@@ -231,7 +231,7 @@ class HeirTest : public ChainRetentionTest {
   const base::Uuid heir_ = base::Uuid::FromRandom(9, 9);
 };
 
-TEST_F(HeirTest, OnlyAnHeirRemovesWhatIsNotItsOwn) {
+TEST_F(HeirTest, OnlyAnHeirDeletesLinkedObjects) {
   EXPECT_EQ(RestoreAndEmpty(base::Uuid::FromRandom(1, 1)).size(), 4u + 1u);
   Inherit();
   MakeHeir(store_, TestChain().cluster, base::Uuid::FromRandom(7, 7),
@@ -269,7 +269,7 @@ TEST_F(HeirTest, ALinkStaysWhileItsObjectsAreMissing) {
   EXPECT_EQ(Names(chain.folder).size(), 2u);
 }
 
-TEST_F(HeirTest, LinksInACircleAreNotFollowedForEver) {
+TEST_F(HeirTest, DetectsACycleOfLinks) {
   const std::string folder =
       ChainFolder(heir_, RestoredDirectory("circle", base::Uuid::FromRandom(3, 3)), PartitionId(0));
   MakeHeir(store_, heir_, heir_, [](const auto&) {});
@@ -294,12 +294,12 @@ TEST_F(ChainRetentionTest, ABeginningThatSomebodyElseRemovedIsMissing) {
   ASSERT_TRUE(next->missing().has_value());
   EXPECT_EQ(next->missing()->from, Offset(0));
   EXPECT_EQ(next->missing()->to, Offset(10));
-  // The node that leads on looks once a day.
+  // A leader that stays checks once a day.
   executor_.RunFor(86'400 * kSecondNs);
   Apply({});
   EXPECT_TRUE(retention_->missing().has_value());
   // Somebody accepts the loss.
-  NoteStart(store_, folder_, Offset(10), [](const auto&) {});
+  PutStartMarker(store_, folder_, Offset(10), [](const auto&) {});
   executor_.RunFor(600 * kSecondNs);
   Apply({});
   EXPECT_FALSE(retention_->missing().has_value());
@@ -311,7 +311,7 @@ TEST_F(ChainRetentionTest, WhatRetentionRemovedIsNotMissing) {
   next->Work({}, {}, [](const auto&) {});
   executor_.RunFor(kSecondNs);
   EXPECT_FALSE(next->missing().has_value());
-  EXPECT_EQ(Names(StartFolder(folder_)).size(), 1u) << "one note is enough";
+  EXPECT_EQ(Names(StartFolder(folder_)).size(), 1u) << "one marker is enough";
 }
 
 TEST_F(ChainRetentionTest, AChainThatIsGoneIsMissing) {
@@ -324,7 +324,7 @@ TEST_F(ChainRetentionTest, AChainThatIsGoneIsMissing) {
   EXPECT_FALSE(next->missing()->to.has_value());
 }
 
-TEST_F(ChainRetentionTest, SaysWhyTheStoreDoesNotRemove) {
+TEST_F(ChainRetentionTest, ReportsAFailedDeletion) {
   Apply({});
   store_.SetFailure(absl::PermissionDeniedError("AccessDenied"));
   Apply({.bytes = 0});
@@ -343,7 +343,7 @@ TEST_F(ChainRetentionTest, ARefusalIsForgottenWhenNothingIsToBeRemovedAnyMore) {
   EXPECT_TRUE(retention_->removal().ok());
 }
 
-TEST_F(ChainRetentionTest, WhoDoesNotLeadRemovesNothing) {
+TEST_F(ChainRetentionTest, OnlyTheLeaderDeletes) {
   leads_ = absl::UnavailableError("another node leads");
   EXPECT_EQ(Apply({.bytes = 0}), Offset(0));
 }

@@ -15,13 +15,13 @@ std::string StartFolder(std::string_view chain_folder) {
   return MovedName(chain_folder, kChainsFolder, kStartsFolder);
 }
 
-std::optional<StartNote> ParseStartNote(std::string_view name) {
+std::optional<StartMarker> ParseStartMarker(std::string_view name) {
   const std::string object = MovedName(name, kStartsFolder, kChainsFolder);
   const auto place = ParseChainPlace(object);
   if (!place) return std::nullopt;
   const auto start = ParseObjectName(place->folder, object);
   if (!start) return std::nullopt;
-  return StartNote{.chain_folder = place->folder, .start = *start};
+  return StartMarker{.chain_folder = place->folder, .start = *start};
 }
 
 void FindStart(env::ObjectStore& store, const std::string& chain_folder, StartDone done) {
@@ -38,8 +38,8 @@ void FindStart(env::ObjectStore& store, const std::string& chain_folder, StartDo
       });
 }
 
-void NoteStart(env::ObjectStore& store, const std::string& chain_folder, Offset start,
-               absl::AnyInvocable<void(absl::Status)> done, std::string_view text) {
+void PutStartMarker(env::ObjectStore& store, const std::string& chain_folder, Offset start,
+                    absl::AnyInvocable<void(absl::Status)> done, std::string_view text) {
   std::vector<env::Slice> content;
   if (!text.empty()) content.emplace_back(std::string(text));
   store.Put(ObjectName(StartFolder(chain_folder), start), std::move(content), env::PutMode::kCreate,
@@ -48,8 +48,8 @@ void NoteStart(env::ObjectStore& store, const std::string& chain_folder, Offset 
             });
 }
 
-void DropStartNote(env::ObjectStore& store, const std::string& chain_folder, Offset start) {
-  // A note that stays does no harm: the highest note counts.
+void DeleteStartMarker(env::ObjectStore& store, const std::string& chain_folder, Offset start) {
+  // A failure is harmless, because only the highest marker applies.
   store.Delete(ObjectName(StartFolder(chain_folder), start), [](const absl::Status& /*status*/) {});
 }
 

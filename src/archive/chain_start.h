@@ -1,9 +1,9 @@
-// Where a chain may begin: retention notes it in the store before it removes the oldest object. So
-// a chain that begins later has lost records from outside, such as by a rule of the bucket.
+// Start markers. Retention stores a chain's new start before it deletes objects. A chain that
+// begins after its marker has therefore lost records to an external deletion, such as a lifecycle
+// rule.
 //
-// A note is an object whose name is the offset, in "CLUSTER/starts/" where the chain is in
-// "CLUSTER/topics/". The highest one counts. Chains that were written by programs without notes
-// get one when they are first looked at.
+// A marker is an object that is named by its offset, below "CLUSTER/starts/". The highest one
+// applies. A chain of an early release gets its first marker from the next leader.
 #pragma once
 
 #include <optional>
@@ -18,31 +18,31 @@
 
 namespace cairn::archive {
 
-// Where the notes of a chain are, with a slash at its end, or those of a whole topic.
-// `chain_folder`: as of ChainFolder, or TopicFolder; "" for any other folder.
+// The folder of the markers for a ChainFolder or a TopicFolder, with a trailing slash. Returns ""
+// for any other folder.
 std::string StartFolder(std::string_view chain_folder);
 
-// The parsed name of a note; nullopt for any other name.
-struct StartNote {
+// The parsed name of a marker. Any other name yields nullopt.
+struct StartMarker {
   std::string chain_folder;
   Offset start;
 };
-std::optional<StartNote> ParseStartNote(std::string_view name);
+std::optional<StartMarker> ParseStartMarker(std::string_view name);
 
-// The highest note; nullopt: there is none. `done` runs on the store's executor; `store` outlives
-// that. Errors: of the store.
+// Finds the highest marker, or nullopt if there is none. `done` runs on the store's executor.
+// Errors: those of the store.
 using StartDone = absl::AnyInvocable<void(absl::StatusOr<std::optional<Offset>>)>;
 void FindStart(env::ObjectStore& store, const std::string& chain_folder, StartDone done);
 
-// Notes that the records before `start` are removed on purpose. OK when that was noted before.
-// Otherwise as FindStart.
-void NoteStart(env::ObjectStore& store, const std::string& chain_folder, Offset start,
-               absl::AnyInvocable<void(absl::Status)> done, std::string_view text = {});
+// Records that the offsets before `start` are deleted on purpose. Idempotent. Errors: those of the
+// store.
+void PutStartMarker(env::ObjectStore& store, const std::string& chain_folder, Offset start,
+                    absl::AnyInvocable<void(absl::Status)> done, std::string_view text = {});
 
-// The text of a note when the records before it are not gone: a base has them (chain_base.h).
-inline constexpr std::string_view kNoteOfBase = "base\n";
+// The content of a marker whose earlier records are preserved in a base (chain_base.h).
+inline constexpr std::string_view kBaseMarkerText = "base\n";
 
-// Removes a note that a higher one has replaced.
-void DropStartNote(env::ObjectStore& store, const std::string& chain_folder, Offset start);
+// Deletes a marker that a higher one has replaced.
+void DeleteStartMarker(env::ObjectStore& store, const std::string& chain_folder, Offset start);
 
 }  // namespace cairn::archive

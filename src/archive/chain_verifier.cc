@@ -10,9 +10,9 @@ void ChainVerifier::Find(const std::string& name, std::string_view what) {
   findings_.push_back(base::StrCat(name, ": ", what));
 }
 
-void ChainVerifier::TakeStart(const StartNote& note) {
-  Offset& start = starts_[note.chain_folder];
-  start = std::max(start, note.start);
+void ChainVerifier::TakeStart(const StartMarker& marker) {
+  Offset& start = starts_[marker.chain_folder];
+  start = std::max(start, marker.start);
 }
 
 std::optional<Offset> ChainVerifier::LatestStart(const std::string& chain_folder) const {

@@ -1,7 +1,6 @@
-// ChainVerifier: whether the objects of an archive are chains without gap or overlap.
+// ChainVerifier: checks that the objects of an archive form chains without gaps or overlaps.
 //
-// Pure: whoever lists the store and reads the objects tells it of each, in the order of the names.
-// Thread-compatible.
+// It does no I/O: the caller passes each object, in name order. Thread-compatible.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +20,7 @@
 
 namespace cairn::archive {
 
-// What a store holds of one partition.
+// The stored objects of one partition.
 struct VerifiedChain {
   ChainPlace place;
   Offset first;
@@ -35,24 +34,24 @@ struct VerifiedChain {
 
 class ChainVerifier {
  public:
-  // Where a chain may begin (chain_start.h). Before its objects.
-  void TakeStart(const StartNote& note);
-  // The chains of a backup all begin at offset 0: nobody removes anything there. Before its
-  // objects.
+  // Adds a start marker. Call it before adding the chain's objects.
+  void TakeStart(const StartMarker& marker);
+  // Marks a cluster's folder as a backup, whose chains begin at offset 0 unless they have a marker.
+  // Call it before adding their objects.
   void TakeBackup(const base::Uuid& cluster) { backups_.insert(cluster.ToString()); }
-  // The next object below "CLUSTER/topics/", and its tail as read. Names that belong to no chain
-  // are findings.
+  // Adds the next object below "CLUSTER/topics/", with the result of reading its tail. A name that
+  // belongs to no chain is a finding.
   void Take(const env::ObjectInfo& object, const absl::StatusOr<ObjectTail>& tail);
 
-  // Something else that is wrong with an object.
+  // Adds a finding of the caller.
   void Find(const std::string& name, std::string_view what);
 
   const std::vector<VerifiedChain>& chains() const { return chains_; }
-  // What is wrong, each with the object's name.
+  // The problems found, each with the object's name.
   const std::vector<std::string>& findings() const { return findings_; }
 
  private:
-  // Where the chain may begin at most; nullopt: nobody has said.
+  // The highest offset at which the chain may begin, or nullopt if that is unknown.
   std::optional<Offset> LatestStart(const std::string& chain_folder) const;
 
   std::map<std::string, Offset> starts_;  // by folder

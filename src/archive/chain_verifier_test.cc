@@ -81,7 +81,7 @@ TEST_F(ChainVerifierTest, AnObjectThatCannotBeReadIsNamedAndTheNextOneIsNot) {
   EXPECT_THAT(verifier_.findings(), ElementsAre(HasSubstr("5: cut short")));
 }
 
-TEST_F(ChainVerifierTest, StrangersAreNamed) {
+TEST_F(ChainVerifierTest, ReportsForeignObjects) {
   verifier_.Take({folder_ + "notes.txt", 1}, absl::DataLossError(""));
   verifier_.Take(
       {ObjectName(ChainFolder(TestChain().cluster, "other~1", PartitionId(0)), Offset(0)), 1},

@@ -1,5 +1,4 @@
-// Reading the members of a JSON object that an archive holds. For the .cc files of this folder
-// only.
+// Parses the JSON documents of an archive. Internal to this directory.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +16,7 @@ namespace cairn::archive {
 
 using Json = nlohmann::ordered_json;
 
-// Reads members. The first that is wrong is kept; after it all are zero or empty.
+// Keeps the first error. After an error, all members read as zero or empty.
 class MemberReader {
  public:
   // `what` is how errors name the object. Both outlive the reader.
@@ -50,7 +49,7 @@ class MemberReader {
     const auto id = base::Uuid::Parse(Text(key));
     return id.ok() ? *id : Fail<base::Uuid>(key);
   }
-  // Notes `key` when `fits` is false.
+  // Records an error for `key` unless `fits`.
   void Expect(bool fits, const char* key) {
     if (!fits) Fail<int>(key);
   }

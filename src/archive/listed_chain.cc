@@ -24,7 +24,7 @@ class Listing : public std::enable_shared_from_this<Listing> {
       if (!page.ok()) return self->done_(page.status());
       self->chain_.objects = std::move(page->objects);
       self->chain_.has_more = page->is_full;
-      self->LookForLink();
+      self->ResolveLink();
     };
     if (target_) return FindPage(store_, folder(), *target_, std::move(on_page));
     ListPage(store_, folder(), Offset(), SIZE_MAX, std::move(on_page));
@@ -33,14 +33,14 @@ class Listing : public std::enable_shared_from_this<Listing> {
  private:
   const std::string& folder() const { return chain_.parts.front().folder; }
 
-  void LookForLink() {
+  void ResolveLink() {
     if (chain_.objects.empty() || !IsRestoredFolder(folder())) return done_(std::move(chain_));
     if (target_ && chain_.objects.size() > 1 && chain_.objects[1].first <= target_->offset)
-      return LeaveOutFirst();
+      return DropFirst();
     const env::ObjectInfo first = chain_.InfoOf(chain_.objects.front());
     ReadTail(store_, first,
              [self = shared_from_this(), first](const absl::StatusOr<ObjectTail>& tail) {
-               if (absl::IsNotFound(tail.status())) return self->LeaveOutFirst();
+               if (absl::IsNotFound(tail.status())) return self->DropFirst();
                if (!tail.ok()) return self->done_(tail.status());
                if (!tail->summary.is_link()) return self->done_(std::move(self->chain_));
                self->Follow(first, tail->summary);
@@ -48,7 +48,7 @@ class Listing : public std::enable_shared_from_this<Listing> {
   }
 
   // Only the first object can be a link. It is not needed, or retention has just deleted it.
-  void LeaveOutFirst() {
+  void DropFirst() {
     chain_.objects.erase(chain_.objects.begin());
     done_(std::move(chain_));
   }
@@ -100,7 +100,7 @@ class Listing : public std::enable_shared_from_this<Listing> {
 
   env::ObjectStore& store_;
   const std::optional<PageTarget> target_;  // absent: the whole chain
-  const int links_;                         // that led here
+  const int links_;                         // followed so far
   ListedChainDone done_;
   ListedChain chain_;
 };
@@ -117,8 +117,8 @@ const ListedChain::Object* ListedChain::Find(Offset offset) const {
 }
 
 void ListedChain::DropBefore(Offset start) {
-  const auto behind = std::ranges::upper_bound(objects, start, {}, &Object::first);
-  if (behind != objects.begin()) objects.erase(objects.begin(), std::prev(behind));
+  const auto next = std::ranges::upper_bound(objects, start, {}, &Object::first);
+  if (next != objects.begin()) objects.erase(objects.begin(), std::prev(next));
 }
 
 void ListedChain::Cut(const Object& object, ChainEnd& end) const {

@@ -1,5 +1,5 @@
-// ListedChain: the objects of a chain, with those that a restored partition has in the chains of
-// others.
+// ListedChain: the objects of a chain. For a restored partition, the objects of the original chain
+// replace the link to them.
 #pragma once
 
 #include <cstdint>
@@ -15,19 +15,19 @@
 
 namespace cairn::archive {
 
-// A cluster that was lost, and its heir, and its heir. More are objects that name each other.
+// Each restore of a restored topic adds a link. More than this many indicate a cycle.
 inline constexpr int kMaxLinks = 64;
 
 struct ListedChain {
   static constexpr Offset kNoEnd{UINT64_MAX};
 
-  // A folder that has some of the objects. Of one that is linked only what is before `end` belongs
-  // to the chain.
+  // A folder with objects of the chain. In a linked folder, only the offsets before `end` belong to
+  // it.
   struct Part {
     std::string folder;
     Offset end = kNoEnd;
     std::optional<int64_t> max_timestamp_ms = std::nullopt;  // of all records before `end`
-    env::ObjectInfo link = {};                               // which says so; "": none does
+    env::ObjectInfo link = {};                               // the link that sets `end`, if any
   };
   using Object = NumberedObject;
 
@@ -48,22 +48,21 @@ struct ListedChain {
 
   const Part& PartOf(const Object& object) const { return parts[object.part]; }
   env::ObjectInfo InfoOf(const Object& object) const;
-  // Leaves out the objects that have only records before `start`, but for the last one.
+  // Drops the objects whose records are all before `start`, except the chain's last object.
   void DropBefore(Offset start);
-  // Takes from the end of an object what does not belong to the chain.
+  // Limits an object's `end` to the offsets that belong to this chain.
   void Cut(const Object& object, ChainEnd& end) const;
 };
 
-// Lists the chain in `folder`. `done` runs on the store's executor; `store` outlives that. Errors:
-// of the store; DATA_LOSS for links without end.
+// Lists the whole chain in `folder`. `done` runs on the store's executor. Errors: those of the
+// store; DATA_LOSS for a cycle of links.
 using ListedChainDone = absl::AnyInvocable<void(absl::StatusOr<ListedChain>)>;
 void ListChain(env::ObjectStore& store, std::string folder, ListedChainDone done);
 // As ListChain, but lists only the page of `target`.
 void ListChainPage(env::ObjectStore& store, std::string folder, PageTarget target,
                    ListedChainDone done);
 
-// The link that the chain in `folder` begins with; nullopt when it does not. Otherwise as
-// ListChain.
+// Reads the link with which the chain begins, or nullopt if there is none. Errors: as ListChain.
 using LinkDone = absl::AnyInvocable<void(absl::StatusOr<std::optional<ObjectTail>>)>;
 void FindLink(env::ObjectStore& store, const std::string& folder, LinkDone done);
 

@@ -101,7 +101,7 @@ class ListedChainTest : public testing::Test {
       folder_);
 };
 
-TEST_F(ListedChainTest, ARestoredChainGoesOnWhereTheOldOneWasCut) {
+TEST_F(ListedChainTest, ARestoredChainContinuesAtTheCut) {
   EXPECT_EQ(Start(), Offset(0));
   EXPECT_EQ(ReadAll(Offset(0), Offset(kRestoredAt)), "oooo");
   AddObject(folder_, {.offset = Offset(kRestoredAt)}, "new");
@@ -144,7 +144,7 @@ TEST_F(ListedChainTest, ARestoredChainIsRestoredAgain) {
 }
 
 // Retention removes the link when all that it stands for is gone.
-TEST_F(ListedChainTest, ALinkThatGoesMeanwhileIsNoError) {
+TEST_F(ListedChainTest, ToleratesAConcurrentlyDeletedLink) {
   AddObject(folder_, {.offset = Offset(kRestoredAt)}, "new");
   absl::StatusOr<ListedChain> listed;
   ListChain(store_, folder_, [&](absl::StatusOr<ListedChain> chain) { listed = std::move(chain); });

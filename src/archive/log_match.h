@@ -1,4 +1,4 @@
-// CheckContinues: whether a chain and a log are the same log.
+// CheckContinues: checks that a chain and a local log have the same history.
 #pragma once
 
 #include <optional>
@@ -12,13 +12,13 @@ namespace cairn::archive {
 
 inline constexpr std::string_view kConflictReason = "ARCHIVE_CONFLICT";
 
-// OK when the last entry before `end` is the same in the log, or the log begins behind it. By log
-// matching all before it are the same, too. Blocking. Errors: FAILED_PRECONDITION with
-// kConflictReason; OUT_OF_RANGE when the log ends before it; as of log::Log::ReadByIndex.
+// OK if the log has the chain's last entry, or begins after it. By Raft's Log Matching property,
+// all earlier entries then match, too. Blocking. Errors: FAILED_PRECONDITION with kConflictReason;
+// OUT_OF_RANGE if the log ends earlier; those of log::Log::ReadByIndex.
 absl::Status CheckContinues(const log::Log& log, const ChainEnd& end);
 
-// If the chain ends with records that the log has given up in an accepted loss: the rest of the
-// gap's batch at the chain's end, with which the chain continues. Blocking. Errors: as Log::Read.
+// After an accepted loss, the chain may end within the log's gap. Returns the rest of the gap's
+// batch from there, or nullopt otherwise. Blocking. Errors: as Log::Read.
 absl::StatusOr<std::optional<log::Entry>> FindGapAtEnd(const log::Log& log, const ChainEnd& end);
 // True if retention has removed that gap from the log.
 bool BeginsAfterGap(const log::Log& log, const ChainEnd& end);

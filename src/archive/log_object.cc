@@ -7,7 +7,7 @@
 namespace cairn::archive {
 namespace {
 
-// What is read from the log at once.
+// The size of one read from the log.
 constexpr size_t kLogReadBytes = 4 << 20;
 
 }  // namespace
@@ -35,7 +35,7 @@ absl::StatusOr<Filling> FillObject(ObjectBuilder& builder, const CommittedLog& c
     }
     if (!builder.Add(entry)) return Filling::kFull;
   }
-  return builder.next() < limit ? Filling::kGoesOn : Filling::kEnded;
+  return builder.next() < limit ? Filling::kIncomplete : Filling::kEnded;
 }
 
 }  // namespace cairn::archive

@@ -1,5 +1,4 @@
-// From the entries of a log to an object: what whoever writes one does first. Blocking; on a thread
-// that reads logs.
+// Builds an object from the entries of a log, for uploads and repairs. These functions block.
 #pragma once
 
 #include <cstdint>
@@ -24,24 +23,24 @@ struct CommittedLog {
   log::SharedAborted aborted = nullptr;
 };
 
-// Goes on with the producers that an object ended with; "" at the beginning of a chain. Errors:
-// DATA_LOSS.
+// Resumes from the producer snapshot of the previous object, or from "" at the start of a chain.
+// Errors: DATA_LOSS.
 using ProducerSource =
     std::function<absl::StatusOr<std::unique_ptr<ProducerTrail>>(std::string_view)>;
 
-// An object that continues `chain` behind `end`, where the log has entries. Control entries before
-// them may be gone.
+// Begins the object that follows `end`. The log must have the records from there, but may lack the
+// control entries before them.
 std::unique_ptr<ObjectBuilder> BeginObject(const ChainIdentity& chain, const ChainEnd& end,
                                            const log::Log& log, const ObjectBuilder::Writer& writer,
                                            std::unique_ptr<ProducerTrail> producers);
 
 enum class Filling : uint8_t {
-  kGoesOn,  // call again: others need the reader, too
-  kFull,    // there are more entries than the object takes
-  kEnded,   // it has all of them
+  kIncomplete,  // call again, after yielding the thread
+  kFull,        // the object is full, and entries remain
+  kEnded,       // all entries were added
 };
-// Adds what one read of the log gives, of the entries that end at `end` or before. Aborted batches
-// get log::kHiddenAttribute. Errors: as of log::Log::ReadByIndex.
+// Reads the log once, and adds the entries that end at or before `end`. Aborted batches get
+// log::kHiddenAttribute. Errors: those of log::Log::ReadByIndex.
 absl::StatusOr<Filling> FillObject(ObjectBuilder& builder, const CommittedLog& committed,
                                    std::optional<Offset> end = std::nullopt);
 

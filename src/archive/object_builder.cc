@@ -137,7 +137,7 @@ BuiltObject BuildLink(ChainIdentity chain, Offset first, const ChainEnd& end, st
   tail.producers = std::move(producers);
   tail.summary = {.chain = std::move(chain),
                   .first_offset = first,
-                  .first_index = Index(1),  // the log behind it begins anew
+                  .first_index = Index(1),  // the restored partition has a new log
                   .end = {.offset = end.offset,
                           .max_timestamp_ms = end.max_timestamp_ms,
                           .log_start = first,

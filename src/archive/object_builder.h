@@ -1,4 +1,4 @@
-// ObjectBuilder: entries of a log as the content of one object.
+// ObjectBuilder: encodes log entries as one object.
 //
 // Bodies are not copied: the object refers to the buffers that they were read into.
 // Thread-compatible.
@@ -18,17 +18,17 @@
 
 namespace cairn::archive {
 
-// An object takes entries until it has this much: one PUT, which fits in memory and takes seconds.
+// The size limit of an object: one PUT that fits in memory and takes seconds.
 inline constexpr uint64_t kObjectBytes = 64 << 20;
 
-// What a partition remembers of its producers, carried from object to object. Whoever knows how
-// implements it: the broker stands above this folder.
+// A partition's producer state, carried from object to object. The broker, a higher layer,
+// implements it.
 class ProducerTrail {
  public:
   virtual ~ProducerTrail() = default;
-  // The next batch of the chain.
+  // Applies the next batch of the chain.
   virtual void Note(const log::EntryHeader& batch) = 0;
-  // A producers.snapshot of what is below `end`.
+  // The state at offset `end`, in the format of producers.snapshot.
   virtual std::string Encode(Offset end) const = 0;
 };
 
@@ -41,20 +41,19 @@ struct BuiltObject {
 
 class ObjectBuilder {
  public:
-  // Who writes, and when.
+  // The uploading node, and the time.
   struct Writer {
     NodeId node;
     int64_t now_ms = 0;
     std::optional<int64_t> covers_ms = {};  // as in ObjectSummary
   };
 
-  // The object continues `chain` behind `end`, with the entry `first`, which has end's offset and
-  // at least its index: control entries between them may be gone. `base_term` is that of the entry
-  // before it.
+  // The object follows `end` and begins with the entry at index `first`. That index may exceed
+  // end.index if control entries are missing. `base_term` is the term of the preceding entry.
   ObjectBuilder(ChainIdentity chain, const ChainEnd& end, Index first, Term base_term,
                 const Writer& writer, std::unique_ptr<ProducerTrail> producers);
 
-  // Takes the next entry of the log. False when the object is full: the entry is for the next one.
+  // Adds the next log entry. Returns false, without adding it, if the object is full.
   bool Add(const log::Entry& entry);
 
   // See ObjectSummary::complete_at. The highest offset counts.
@@ -63,12 +62,12 @@ class ObjectBuilder {
   // Replaces Writer::covers_ms.
   void NoteCovers(int64_t time_ms) { summary_.covers_ms = time_ms; }
 
-  // The next entry that it takes.
+  // The index that Add expects next.
   Index next() const { return next_; }
-  // There is nothing to be written yet: no batch.
+  // True until a batch is added.
   bool empty() const { return summary_.records == 0; }
 
-  // Control entries behind the last batch are left for the next object. Once, when not empty().
+  // Trailing control entries are left for the next object. Call it once, and not if empty().
   BuiltObject Finish();
 
  private:
@@ -86,12 +85,12 @@ class ObjectBuilder {
   std::optional<uint64_t> indexed_;  // position of the last index entry
 };
 
-// An object without entries: the chain goes on at `start`, and what was before it is gone.
+// Builds a skip: an object without entries, which covers deleted records up to `start`.
 BuiltObject BuildSkip(ChainIdentity chain, const ChainEnd& end, const ChainEnd& start,
                       const ObjectBuilder::Writer& writer, std::string producers);
 
-// What the chain of a restored partition begins with: the records from `first` to end.offset are in
-// the chain in the folder `origin`. Of `end` offset, timestamp and bytes count.
+// Builds a link: the first object of a restored partition, which refers to the records [first,
+// end.offset) in the folder `origin`. Uses only the offset, timestamp and bytes of `end`.
 BuiltObject BuildLink(ChainIdentity chain, Offset first, const ChainEnd& end, std::string origin,
                       const ObjectBuilder::Writer& writer, std::string producers);
 

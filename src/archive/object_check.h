@@ -1,4 +1,4 @@
-// CheckObject: reads a whole object and believes nothing that it says of itself.
+// CheckObject: verifies a whole object, including its summary and index.
 #pragma once
 
 #include <string_view>
@@ -10,9 +10,8 @@
 
 namespace cairn::archive {
 
-// Gives `visit` each entry, with a body that is valid during the call, once its checksums have
-// proven right. Errors: DATA_LOSS with the position of the first byte that is wrong, or what does
-// not fit the summary; UNIMPLEMENTED as TailBytes.
+// Calls `visit` for each entry after verifying its checksums. The body is valid during the call.
+// Errors: DATA_LOSS with the position of the first fault; UNIMPLEMENTED as TailBytes.
 absl::StatusOr<ObjectTail> CheckObject(
     std::string_view object,
     absl::FunctionRef<void(const log::EntryHeader&, std::string_view body)> visit =

@@ -8,7 +8,7 @@
 namespace cairn::archive {
 namespace {
 
-constexpr size_t kOffsetDigits = 20;  // as store files have them: all 64 bits
+constexpr size_t kOffsetDigits = 20;  // enough for 64 bits, as in segment names
 
 template <typename Number>
 std::optional<Number> ParseDigits(std::string_view text) {
@@ -48,8 +48,8 @@ std::string RestoredDirectory(std::string_view topic, const base::Uuid& id) {
 bool IsRestoredFolder(std::string_view chain_folder) {
   const size_t tilde = chain_folder.rfind('~');
   if (tilde == std::string_view::npos) return false;
-  const std::string_view behind = chain_folder.substr(tilde + 1);
-  return base::Uuid::Parse(behind.substr(0, behind.find('/'))).ok();
+  const std::string_view suffix = chain_folder.substr(tilde + 1);
+  return base::Uuid::Parse(suffix.substr(0, suffix.find('/'))).ok();
 }
 
 std::string ObjectName(std::string_view chain_folder, Offset first) {

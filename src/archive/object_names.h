@@ -17,12 +17,12 @@ inline constexpr std::string_view kBasesFolder = "/bases/";
 // The same name in another of these folders; "" when it is not in `from`.
 std::string MovedName(std::string_view name, std::string_view from, std::string_view to);
 
-// Where the chain of one partition is, with a slash at its end. `topic_directory` is that of the
-// topic in a data directory, NAME~NUMBER, or RestoredDirectory.
+// The folder of one partition's chain, with a trailing slash. `topic_directory` is NAME~NUMBER, as
+// in a data directory, or a RestoredDirectory.
 std::string ChainFolder(const base::Uuid& cluster, std::string_view topic_directory,
                         PartitionId partition);
 
-// Where all partitions of a topic are, with a slash at its end.
+// The parent folder of a topic's chains, with a trailing slash.
 std::string TopicFolder(const base::Uuid& cluster, std::string_view topic_directory);
 
 // Whether the name has the form of a TopicFolder.
@@ -30,7 +30,7 @@ bool IsTopicFolder(std::string_view folder);
 
 // The directory of a topic that was restored without copying: NAME~ID.
 std::string RestoredDirectory(std::string_view topic, const base::Uuid& id);
-// Whether the chain is that of such a topic: then it may begin with a link.
+// True for a chain of such a topic, which may begin with a link.
 bool IsRestoredFolder(std::string_view chain_folder);
 
 // The object that begins at `first`. Names sort as their offsets do.

@@ -14,12 +14,12 @@
 namespace cairn::archive {
 namespace {
 
-class Repairing : public std::enable_shared_from_this<Repairing> {
+class RepairTask : public std::enable_shared_from_this<RepairTask> {
  public:
-  Repairing(ObjectRepair repair, absl::AnyInvocable<void(absl::Status)> done)
+  RepairTask(ObjectRepair repair, absl::AnyInvocable<void(absl::Status)> done)
       : repair_(std::move(repair)), done_(std::move(done)), chain_end_(repair_.chain_end) {}
 
-  // Looks for the objects before and after the damaged one.
+  // Finds the objects before and after the corrupt one.
   void List() {
     env::ListAll(
         store(), folder(), "", [this](const env::ObjectInfo& object) { return Take(object); },
@@ -44,9 +44,8 @@ class Repairing : public std::enable_shared_from_this<Repairing> {
 
   void OnListed() {
     if (next_ || chain_end_ || !damaged_) return ReadBefore();
-    // While the object's tail is readable, an archiver may write the next object behind it at any
-    // time. So the new object must end at the same offset. No archiver goes on behind an unreadable
-    // tail.
+    // If the object's tail is readable, an archiver may continue from it at any time, so the new
+    // object must end at the same offset. An unreadable tail stops all archivers.
     ReadTail(store(), *damaged_, [self = shared_from_this()](const auto& tail) {
       if (tail.ok()) self->chain_end_ = tail->summary.end.offset;
       self->ReadBefore();
@@ -94,7 +93,7 @@ class Repairing : public std::enable_shared_from_this<Repairing> {
     repair_.dependencies.reader->Post([self = shared_from_this(), before, producers] {
       const absl::Status begun = self->Begin(before, producers);
       if (!begun.ok()) return self->Answer(begun);
-      self->ReadOn();
+      self->ReadNext();
     });
   }
 
@@ -113,18 +112,18 @@ class Repairing : public std::enable_shared_from_this<Repairing> {
     return absl::OkStatus();
   }
 
-  void ReadOn() {
+  void ReadNext() {
     const auto filling = FillObject(*builder_, repair_.committed, end_);
     if (!filling.ok()) return Answer(filling.status());
-    if (*filling == Filling::kGoesOn) {
-      return repair_.dependencies.reader->Post([self = shared_from_this()] { self->ReadOn(); });
+    if (*filling == Filling::kIncomplete) {
+      return repair_.dependencies.reader->Post([self = shared_from_this()] { self->ReadNext(); });
     }
     if (builder_->empty()) return Answer(DoesNotFit(repair_.first));
     BuiltObject object = builder_->Finish();
     if (end_ && object.summary.end.offset != *end_) {
       return Answer(DoesNotFit(object.summary.end.offset));
     }
-    // The later objects would not say that deletions may be missing here.
+    // Later objects would not record that tombstones may be missing here.
     if (next_ && object.summary.end.lacks_before > repair_.first) {
       return Answer(absl::FailedPreconditionError(
           "compaction has removed some of this object's records from disk, so it cannot be "
@@ -172,7 +171,7 @@ class Repairing : public std::enable_shared_from_this<Repairing> {
 }  // namespace
 
 void RepairObject(ObjectRepair repair, absl::AnyInvocable<void(absl::Status)> done) {
-  std::make_shared<Repairing>(std::move(repair), std::move(done))->List();
+  std::make_shared<RepairTask>(std::move(repair), std::move(done))->List();
 }
 
 }  // namespace cairn::archive

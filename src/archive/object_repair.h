@@ -1,4 +1,4 @@
-// RepairObject: writes an object of a chain anew, from the log that its records came from.
+// RepairObject: rewrites a corrupt or missing object from the local log.
 //
 // The chain's other objects stay as they are: the new object begins where the previous object ends,
 // and ends where the next object begins.
@@ -24,7 +24,7 @@ struct ObjectRepair {
 };
 
 // `done` runs on the loop. Errors: NOT_FOUND when no object begins there; DATA_LOSS when the
-// previous object is damaged, too; FAILED_PRECONDITION when the log lacks some of its records; of
+// previous object is corrupt, too; FAILED_PRECONDITION when the log lacks some of its records; of
 // the store.
 void RepairObject(ObjectRepair repair, absl::AnyInvocable<void(absl::Status)> done);
 

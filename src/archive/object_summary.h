@@ -27,13 +27,12 @@ struct ChainEnd {
   Offset offset;
   Index index = Index(1);
   Term term;  // of the last entry; 0: there is none
-  // Of the last entry's body; absent where the chain has no entry there: at its beginning, and
-  // behind a skip.
+  // The checksum of the last entry's body. Absent for an empty chain, and after a skip.
   std::optional<uint32_t> body_crc;
   std::optional<int64_t> max_timestamp_ms;  // of all records of the chain; absent: none had one
   // The start of the part without gaps: the end of the last skip, or the chain's beginning.
   Offset log_start = {};
-  uint64_t bytes = 0;  // of all stores of the chain
+  uint64_t bytes = 0;  // the total size of the chain's store sections
   // The end of the last batch that had lost records to compaction when it was archived.
   Offset lacks_before = {};
 
@@ -51,12 +50,11 @@ struct ObjectSummary {
   NodeId written_by;                        // 0: `cairn restore`
   // If not empty, the folder of another chain that holds the records of this range.
   std::string origin = {};
-  // The records that superseded those which this object lacks are before this offset. A copy of the
-  // partition that ends earlier may lack keys. 0: the object has no gaps, or its writer did not
-  // say.
+  // Compaction removed records from this object in favor of newer ones before this offset, so a
+  // restore that ends earlier may lack keys. 0 if there are no gaps, or if it is unknown.
   Offset complete_at = {};
-  // Of a backup: every record that was committed before this time lies before the object's end. 0
-  // if its run had more to copy; nullopt if its writer did not say.
+  // In a backup, all records committed before this time precede the object's end. 0 if the backup
+  // had more to copy; nullopt if unknown.
   std::optional<int64_t> covers_ms = {};
   // Some entries are markers or belong to transactions. Such an object has format 2.
   bool transactional = false;

@@ -56,7 +56,7 @@ absl::StatusOr<PartSizes> DecodeTrailer(std::string_view trailer, uint64_t objec
 log::StoreHeader StoreHeaderOf(const ObjectSummary& summary) {
   return {.topic_id = summary.chain.topic_id,
           .partition = summary.chain.partition,
-          .generation = 0,  // no life of a log on a disk has it
+          .generation = 0,  // never used by a local log
           .base_offset = summary.first_offset,
           .base_index = summary.first_index,
           .base_term = {},
@@ -69,7 +69,7 @@ std::string EncodeTail(const ObjectTail& tail) {
   uint32_t entries = 0;
   for (const log::IndexEntry& entry : tail.index) {
     std::array<char, log::kIndexEntryBytes> bytes;
-    // One that does not fit is left out: readers then begin further ahead.
+    // An entry that cannot be encoded is omitted, and readers begin at the previous one.
     if (log::EncodeIndexEntry(entry, entries, store, bytes.data())) {
       out.append(bytes.data(), bytes.size());
       ++entries;

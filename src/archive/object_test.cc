@@ -91,7 +91,7 @@ TEST(ObjectTest, EveryDamagedByteIsFound) {
   }
 }
 
-TEST(ObjectTest, ANewerFormatIsToldFromDamage) {
+TEST(ObjectTest, DistinguishesANewerFormatFromCorruption) {
   std::string object = Content(SmallObject());
   object[object.size() - kTrailerBytes + 8] = kTransactionalObjectFormat + 1;
   EXPECT_EQ(CheckObject(object).status().code(), absl::StatusCode::kUnimplemented);

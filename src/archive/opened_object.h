@@ -23,7 +23,7 @@ struct OpenedObject {
   };
   std::string name;
   ObjectSummary summary;
-  Offset limit;  // what the chain has of it ends here
+  Offset limit;  // the end of the offsets that belong to the chain
   log::StoreHeader header;
   std::vector<Start> starts;  // where a block may begin
   uint32_t store_bytes = 0;

@@ -15,7 +15,7 @@ void SoleWriter::Put(std::string name, std::vector<env::Slice> content, PutMode 
   if (mode == PutMode::kReplace) {
     return store_.Put(std::move(name), std::move(content), mode, std::move(done));
   }
-  if (!conditional_) return LookAndWrite(std::move(name), std::move(content), std::move(done));
+  if (!conditional_) return CreateIfAbsent(std::move(name), std::move(content), std::move(done));
   // Shared: it may have to be sent again.
   std::vector<env::Slice> kept;
   kept.reserve(content.size());
@@ -26,12 +26,12 @@ void SoleWriter::Put(std::string name, std::vector<env::Slice> content, PutMode 
               done = std::move(done)](absl::StatusOr<PutResult> put) mutable {
                if (!absl::IsUnimplemented(put.status())) return done(std::move(put));
                conditional_ = false;
-               LookAndWrite(std::move(name), std::move(kept), std::move(done));
+               CreateIfAbsent(std::move(name), std::move(kept), std::move(done));
              });
 }
 
-void SoleWriter::LookAndWrite(std::string name, std::vector<env::Slice> content,
-                              Done<PutResult> done) {
+void SoleWriter::CreateIfAbsent(std::string name, std::vector<env::Slice> content,
+                                Done<PutResult> done) {
   std::string prefix = name;
   store_.List(
       std::move(prefix), "", 1,

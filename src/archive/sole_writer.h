@@ -1,5 +1,5 @@
-// SoleWriter: a store for somebody who is alone in writing there, as `cairn backup` is. It may then
-// be one that knows no conditional writes: before a name is created, it is looked for.
+// SoleWriter: wraps a store for a single writer, such as `cairn backup`. If the store lacks
+// conditional writes, it emulates them by checking for the name first.
 #pragma once
 
 #include <atomic>
@@ -13,7 +13,7 @@ namespace cairn::archive {
 // Thread-safe, as the store is.
 class SoleWriter final : public env::ObjectStore {
  public:
-  // `store` outlives it, and what is under way.
+  // `store` outlives the writer and its pending requests.
   explicit SoleWriter(env::ObjectStore& store) : store_(store) {}
 
   void Put(std::string name, std::vector<env::Slice> content, env::PutMode mode,
@@ -30,10 +30,10 @@ class SoleWriter final : public env::ObjectStore {
   }
 
  private:
-  void LookAndWrite(std::string name, std::vector<env::Slice> content, Done<env::PutResult> done);
+  void CreateIfAbsent(std::string name, std::vector<env::Slice> content, Done<env::PutResult> done);
 
   env::ObjectStore& store_;
-  std::atomic<bool> conditional_{true};  // as far as is known
+  std::atomic<bool> conditional_{true};  // until the store rejects a conditional write
 };
 
 }  // namespace cairn::archive

@@ -25,14 +25,14 @@ class SoleWriterUnderTest : public env::StoreUnderTest {
   SoleWriter writer_{store_};
 };
 
-// Where the store knows better, it is as without it.
+// Other errors pass through unchanged.
 INSTANTIATE_TEST_SUITE_P(SoleWriter, ObjectStoreTest,
                          testing::Values(env::StoreFactory{
                              "Simulated",
                              [](std::string&) { return std::make_unique<SoleWriterUnderTest>(); }}),
                          [](const auto& tested) { return tested.param.name; });
 
-TEST(SoleWriterTest, CreatesNamesOnceWhereTheStoreKnowsNoSuchRequest) {
+TEST(SoleWriterTest, EmulatesConditionalWrites) {
   SoleWriterUnderTest at;
   at.behind().SetCreating(env::SimObjectStore::Creating::kNever);
   EXPECT_TRUE(at.Put("a/1", "first").ok());

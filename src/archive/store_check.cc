@@ -14,8 +14,8 @@ using env::ObjectInfo;
 using env::PutMode;
 using env::PutResult;
 
-// As many as the client of S3 sends at once. Where nothing keeps them apart, all of them win as a
-// rule; a store that is right most of the time is found out by a later round.
+// The number of concurrent uploads of s3::HttpStore. Without mutual exclusion, usually all of them
+// succeed. Further rounds detect a store that fails only sometimes.
 constexpr int kRacers = 4;
 constexpr int kRaces = 3;
 
@@ -39,7 +39,7 @@ class StoreCheck : public std::enable_shared_from_this<StoreCheck> {
   void Start() {
     Put(name_, PutMode::kCreate, "1st", [this](const absl::StatusOr<PutResult>& put) {
       Note(kCreate, put.status());
-      // The others would only say the same.
+      // The remaining checks would fail for the same reason.
       if (!put.ok()) return done_(std::move(requests_));
       versioned_ = put->versioned;
       CreateAgain();
@@ -61,7 +61,7 @@ class StoreCheck : public std::enable_shared_from_this<StoreCheck> {
       }
       const bool refused = status.ok();
       Note(kCreateAgain, std::move(status));
-      // A store that creates it again anyhow has nothing to race for.
+      // A race is pointless if the store ignores the condition.
       refused ? Race() : List();
     });
   }
@@ -81,7 +81,7 @@ class StoreCheck : public std::enable_shared_from_this<StoreCheck> {
   }
 
   void EndRace() {
-    // None may have won: a request whose answer is lost is sent again, and finds its own object.
+    // There may be no winner: a request is retried after a lost response, and finds its own object.
     if (race_.ok() && winners_ > 1) {
       race_ = Wrong(base::StrCat(winners_, " of ", kRacers,
                                  " concurrent writers created the same object: nodes could "
@@ -122,7 +122,7 @@ class StoreCheck : public std::enable_shared_from_this<StoreCheck> {
     });
   }
 
-  // The object, and then those of the races.
+  // Deletes the test object, and then the objects of the races.
   void Delete(const std::string& name) {
     store_.Delete(name, [self = shared_from_this()](absl::Status deleted) {
       if (self->deletion_.ok()) self->deletion_ = std::move(deleted);
@@ -163,7 +163,7 @@ class StoreCheck : public std::enable_shared_from_this<StoreCheck> {
   CheckDone done_;
   std::vector<CheckedRequest> requests_;
   bool versioned_ = false;
-  int races_ = 0;    // that were begun, and later whose objects are left
+  int races_ = 0;    // races started; during cleanup, those not deleted yet
   int racing_ = 0;   // writers of this race that have no answer yet
   int winners_ = 0;  // of this race
   absl::Status race_;

@@ -1,6 +1,5 @@
-// StoreCheck: whether a store keeps the promises that an archive is built on, tried request by
-// request. What is documented is not enough: some stores create a name twice once their bucket
-// keeps versions, or when two writers do it at once.
+// CheckStore: tests whether a store has the guarantees that an archive needs. Documentation is not
+// enough: some stores ignore conditional writes in versioned buckets, or under concurrency.
 #pragma once
 
 #include <functional>
@@ -15,24 +14,24 @@ namespace cairn::archive {
 
 struct CheckedRequest {
   std::string what;     // "create an object"
-  absl::Status status;  // OK: as it has to be
-  // Without it there can be no archive; else only what `what` says is missing.
+  absl::Status status;  // OK if the check passed
+  // False for an optional capability.
   bool needed = true;
 };
 
 using CheckDone = absl::AnyInvocable<void(std::vector<CheckedRequest>)>;
 
-// Writes a few small objects below "check/ID/", and removes them. Ends early when not even
-// the first can be made. `done` runs on the store's executor; `store` outlives that.
+// Writes a few small objects below "check/ID/", and deletes them. Stops if the first write fails.
+// `done` runs on the store's executor.
 void CheckStore(env::ObjectStore& store, const std::string& id, CheckDone done);
 
-// Whether all that is needed is there.
+// True if all required checks passed.
 bool IsUsable(const std::vector<CheckedRequest>& requests);
 
-// Whether the store can hold a backup at least: it only lacks what keeps several writers apart.
+// True if the store lacks at most conditional writes, which a backup does not need.
 bool CanHoldBackup(const std::vector<CheckedRequest>& requests);
 
-// Whether objects can be deleted there.
+// The result of the deletion check.
 absl::Status DeletionOf(const std::vector<CheckedRequest>& requests);
 
 }  // namespace cairn::archive

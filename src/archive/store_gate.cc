@@ -16,7 +16,7 @@ StoreGate::StoreGate(env::ObjectStore& store, env::Executor& executor)
 
 void StoreGate::Close() {
   state_->open = false;
-  // Callbacks that die may make requests.
+  // The destructors of callbacks may make requests.
   const auto waiting = std::exchange(state_->waiting, {});
 }
 

@@ -1,7 +1,7 @@
-// StoreGate: a store as one of its users has it, who may go before it has answered.
+// StoreGate: wraps a store for a user that may shut down while requests are pending.
 //
-// Callbacks wait here, not in the store: when the gate is closed they are destroyed, uncalled. So
-// what they hold, a log or a replica, never outlives the node that it belongs to.
+// The gate holds the callbacks, and destroys them uncalled when it closes. The logs and replicas
+// that they capture therefore never outlive their node.
 #pragma once
 
 #include <memory>
@@ -14,7 +14,7 @@
 
 namespace cairn::archive {
 
-// Belongs to `executor`, where it answers. The store behind it answers there, too, or on the same
+// Belongs to `executor`, and runs callbacks there. The wrapped store must respond on the same
 // thread.
 class StoreGate final : public env::ObjectStore {
  public:
@@ -34,12 +34,12 @@ class StoreGate final : public env::ObjectStore {
 
  private:
   struct State;
-  // Keeps `done`, and returns what the store is to call.
+  // Holds `done`, and returns the callback for the wrapped store.
   template <typename Result, typename Callback>
   absl::AnyInvocable<void(Result)> Keep(Callback done);
 
   env::ObjectStore& store_;
-  const std::shared_ptr<State> state_;  // shared with what the store has under way, weakly
+  const std::shared_ptr<State> state_;  // pending requests hold weak references
 };
 
 }  // namespace cairn::archive

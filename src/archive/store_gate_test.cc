@@ -23,7 +23,7 @@ TEST(StoreGateTest, PassesRequestsOnUntilItIsClosed) {
   executor.RunFor(kWhileNs);
   EXPECT_TRUE(put.ok()) << put;
 
-  // What waits dies with the gate, although the store answers later.
+  // Closing the gate destroys pending callbacks, although the store responds later.
   const auto held = std::make_shared<int>();
   bool called = false;
   gate.Get("a", {}, [held, &called](const auto&) { called = true; });

@@ -1,4 +1,4 @@
-// StoreMeter: counts and times what a store is asked for.
+// StoreMeter: counts and times the requests to a store.
 #pragma once
 
 #include <array>
@@ -20,7 +20,7 @@ namespace cairn::archive {
 // Thread-safe, as the store is. A request that the store's client tries again counts once.
 class StoreMeter final : public env::ObjectStore {
  public:
-  // Both outlive the meter, and what the store has under way does not outlive the clock.
+  // Both outlive the meter. `clock` also outlives the pending requests.
   StoreMeter(env::ObjectStore& store, env::Clock& clock);
 
   void Put(std::string name, std::vector<env::Slice> content, env::PutMode mode,
@@ -40,7 +40,7 @@ class StoreMeter final : public env::ObjectStore {
 
   env::ObjectStore& store_;
   env::Clock& clock_;
-  const std::shared_ptr<Counts> counts_;  // shared with what the store has under way
+  const std::shared_ptr<Counts> counts_;  // shared with pending requests
 };
 
 }  // namespace cairn::archive

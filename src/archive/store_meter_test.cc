@@ -18,7 +18,7 @@ double ValueOf(const telemetry::Samples& samples, const std::string& operation,
   return 0;
 }
 
-TEST(StoreMeterTest, CountsAnswersByWhatTheySay) {
+TEST(StoreMeterTest, CountsRequestsByResult) {
   env::SimClock clock;
   env::SimExecutor executor(clock);
   env::SimObjectStore store(executor);

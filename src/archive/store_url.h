@@ -1,4 +1,4 @@
-// Which store an archive is in, as a URL and some settings say.
+// Opens the object store that a URL and its settings name.
 #pragma once
 
 #include <functional>
@@ -16,29 +16,29 @@
 namespace cairn::archive {
 
 struct StoreSettings {
-  std::string url;  // s3://BUCKET/PREFIX or file:///DIR
+  std::string url;  // s3://, gs://, az:// or file://
   // Where these three are empty, the AWS variables and profile apply.
-  std::string endpoint;  // of another store than Amazon's: https://HOST[:PORT]
+  std::string endpoint;  // https://HOST[:PORT], if not the provider's default
   std::string region;
   std::string credentials_file;
-  std::string ca_file;    // "": the system's authorities
+  std::string ca_file;    // "": the system's trust store
   bool insecure = false;  // http:// beyond loopback
-  // How long a request is tried again when the store does not answer; 0: as S3Store has it.
+  // How long a failing request is retried; 0: the default of s3::HttpStore.
   int64_t patience_ms = 0;
 };
 
-// All of it outlives the store.
+// All dependencies outlive the store.
 struct StoreDependencies {
-  env::Executor* executor;  // where answers are told
+  env::Executor* executor;  // runs the callbacks
   env::FileSystem* fs;
   env::Clock* clock;
   env::Random* random;
-  // As of s3::S3Store; a directory has no clock of its own.
+  // See s3::HttpStore. Never called for a directory.
   std::function<void(int64_t ahead_ms, int64_t uncertainty_ms)> on_clock = {};
   s3::Variables variables = s3::ProcessVariable;
 };
 
-// Asks nothing of the store yet. Errors: INVALID_ARGUMENT naming the setting.
+// Makes no request. Errors: INVALID_ARGUMENT naming the setting.
 absl::StatusOr<std::unique_ptr<env::ObjectStore>> OpenStore(const StoreSettings& settings,
                                                             const StoreDependencies& dependencies);
 

@@ -20,7 +20,7 @@
 namespace cairn::archive {
 
 struct ArchivedTopic {
-  uint64_t number = 0;  // behind the tilde of its folder
+  uint64_t number = 0;  // after the tilde of its folder
   std::string name;
   base::Uuid id;
   int32_t partition_count = 0;
@@ -50,8 +50,8 @@ struct TopicList {
   // none.
   const ArchivedTopic* Find(std::string_view name) const;
 
-  // Takes over the present state of topics. A topic without a number keeps the number of its id, or
-  // gets the next number. With kAll, the topics that are not given are marked as deleted.
+  // Updates the list with the current topics. A topic without a number keeps its listed number, or
+  // gets the next one. With kAll, all other topics are marked as deleted.
   enum class Given : uint8_t { kSome, kAll };
   void Update(std::vector<ArchivedTopic> now, Given given, int64_t now_ms);
 
@@ -68,9 +68,8 @@ std::string EncodeTopicList(const TopicList& list, int64_t now_ms);
 // format.
 absl::StatusOr<TopicList> DecodeTopicList(std::string_view json);
 
-// The last list that a store has of a cluster, and its number there; 0: there is none. `done` runs
-// on the store's executor; `store` outlives that. Errors: of the store; as DecodeTopicList, with
-// the object's name.
+// A cluster's newest list and its number, which is 0 if there is none. `done` runs on the store's
+// executor. Errors: those of the store and of DecodeTopicList, with the object's name.
 struct StoredTopicList {
   uint64_t number = 0;
   TopicList list;
@@ -79,7 +78,7 @@ struct StoredTopicList {
 using TopicListDone = absl::AnyInvocable<void(absl::StatusOr<StoredTopicList>)>;
 void FindTopicList(env::ObjectStore& store, const base::Uuid& cluster, TopicListDone done);
 
-// Writes `next` behind the last list. Errors: ALREADY_EXISTS when another writer was first; of the
+// Writes `next` after the last list. Errors: ALREADY_EXISTS when another writer was first; of the
 // store.
 void PutTopicList(env::ObjectStore& store, const base::Uuid& cluster, const StoredTopicList& next,
                   int64_t now_ms, env::ObjectStore::Done<env::PutResult> done);

@@ -24,7 +24,7 @@ ArchivedTopic TopicOf(const std::string& name, uint64_t id) {
           .created_ms = 7};
 }
 
-TEST(TopicListTest, ComesBackAsItWas) {
+TEST(TopicListTest, RoundTrips) {
   TopicList list;
   list.Update({TopicOf("orders", 1), TopicOf("logs", 2)}, Given::kAll, 98);
   list.Update({TopicOf("logs", 2)}, Given::kAll, 99);
@@ -33,7 +33,7 @@ TEST(TopicListTest, ComesBackAsItWas) {
   EXPECT_EQ(*decoded, list);
 }
 
-TEST(TopicListTest, ATopicMadeAnewIsAnotherOne) {
+TEST(TopicListTest, ARecreatedTopicGetsANewEntry) {
   TopicList list;
   list.Update({TopicOf("orders", 1)}, Given::kSome, 97);
   list.Update({TopicOf("orders", 1)}, Given::kSome, 98);

@@ -1,5 +1,5 @@
-// Who writes the folder of a cluster in a store: its nodes, an archive, or `cairn backup`. Both
-// name their objects alike, and would break each other's chains.
+// The owner of a cluster's folder in a store: the nodes' archive, or `cairn backup`. Both use the
+// same object names, and would corrupt each other's chains.
 #pragma once
 
 #include <cstdint>
@@ -14,29 +14,29 @@ namespace cairn::archive {
 
 enum class TreeOwner : uint8_t { kArchive, kBackup };
 
-// "CLUSTER/cluster.json", which says so, for people, too.
+// "CLUSTER/cluster.json", which names the owner.
 std::string TreeOwnerName(const base::Uuid& cluster);
 
-// What it says of an archive's store: which one it is. A copy of the objects elsewhere is the same
-// store; a bucket that was emptied is another one.
+// Receives the store's ID. A copy of the objects keeps the ID, and an emptied bucket gets a new
+// one.
 using StoreIdDone = absl::AnyInvocable<void(absl::StatusOr<base::Uuid>)>;
 
-// Reads that object. `done` runs on the store's executor; `store` outlives that. Errors: NOT_FOUND;
-// FAILED_PRECONDITION when the folder is not that of `owner`; DATA_LOSS; of the store.
+// Reads cluster.json. `done` runs on the store's executor. Errors: NOT_FOUND; FAILED_PRECONDITION
+// if the folder has another owner; DATA_LOSS; those of the store.
 void ReadTree(env::ObjectStore& store, const base::Uuid& cluster, TreeOwner owner,
               StoreIdDone done);
 
-// The same, and writes the object when there is none: `fresh` is then the store's id.
+// As ReadTree, but creates a missing cluster.json with the ID `fresh`.
 void ClaimTree(env::ObjectStore& store, const base::Uuid& cluster, TreeOwner owner,
                const base::Uuid& fresh, StoreIdDone done);
 
-// "CLUSTER/heir.json" says which cluster has taken over what a lost one has archived: its nodes
-// remove there what their topics' retention lets go. Nobody else writes there any more.
+// "CLUSTER/heir.json" names the cluster that has inherited the archive of a lost one. The heir
+// applies its retention there, and no other cluster writes to it.
 using HeirDone = absl::AnyInvocable<void(absl::StatusOr<base::Uuid>)>;
-// Nil: there is none. `done` runs on the store's executor; `store` outlives that. Errors: of the
-// store; DATA_LOSS.
+// Yields the nil UUID if there is no heir. `done` runs on the store's executor. Errors: those of
+// the store; DATA_LOSS.
 void ReadHeir(env::ObjectStore& store, const base::Uuid& cluster, HeirDone done);
-// Makes `heir` that, unless there is one, and says who is.
+// Records `heir` unless there already is one. Yields the recorded heir.
 void MakeHeir(env::ObjectStore& store, const base::Uuid& cluster, const base::Uuid& heir,
               HeirDone done);
 

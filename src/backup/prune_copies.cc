@@ -43,9 +43,9 @@ absl::Status PruneCopies(env::ObjectStore& store, const std::string& folder) {
                          }));
   if (found.bases.size() < 2) return absl::OkStatus();
   const archive::ChainBase& previous = found.bases[found.bases.size() - 2];
-  // The note comes first: it tells a restore and a verification that nothing is lost.
+  // The marker comes first: it tells a restore and a verification that nothing is lost.
   CAIRN_RETURN_IF_ERROR(env::Await<absl::Status>([&](auto done) {
-    archive::NoteStart(store, folder, previous.end, std::move(done), archive::kNoteOfBase);
+    archive::PutStartMarker(store, folder, previous.end, std::move(done), archive::kBaseMarkerText);
   }));
   for (const archive::ChainBase& base : found.bases) {
     if (base.end >= previous.end) break;

@@ -108,12 +108,12 @@ absl::StatusOr<archive::ChainVerifier> VerifyObjects(env::ObjectStore& store,
                                                      const std::string& topic, bool deep) {
   archive::ChainVerifier verifier;
   std::set<std::string> base_lists;
-  std::map<std::string, env::ObjectInfo> highest_notes;  // by chain
+  std::map<std::string, env::ObjectInfo> highest_markers;  // by chain
   std::vector<env::ObjectInfo> in_chains;
   for (const env::ObjectInfo& object : objects) {
-    if (const auto note = archive::ParseStartNote(object.name)) {
-      verifier.TakeStart(*note);
-      if (IsOfTopic(note->chain_folder, topic)) highest_notes[note->chain_folder] = object;
+    if (const auto marker = archive::ParseStartMarker(object.name)) {
+      verifier.TakeStart(*marker);
+      if (IsOfTopic(marker->chain_folder, topic)) highest_markers[marker->chain_folder] = object;
     }
     if (const std::string chain = archive::ChainOfBaseList(object.name);
         !chain.empty() && IsOfTopic(chain, topic)) {
@@ -134,10 +134,10 @@ absl::StatusOr<archive::ChainVerifier> VerifyObjects(env::ObjectStore& store,
   ObjectSequence sequence(store, in_chains,
                           deep ? ObjectSequence::Extent::kWhole : ObjectSequence::Extent::kTail);
   for (const env::ObjectInfo& object : in_chains) verifier.Take(object, sequence.NextTail());
-  for (const auto& [chain, note] : highest_notes) {
+  for (const auto& [chain, marker] : highest_markers) {
     const std::string list =
-        archive::BaseListName(chain, archive::ParseStartNote(note.name)->start);
-    if (note.size_bytes > 0 && !base_lists.contains(list)) {
+        archive::BaseListName(chain, archive::ParseStartMarker(marker.name)->start);
+    if (marker.size_bytes > 0 && !base_lists.contains(list)) {
       verifier.Find(list, "this base is missing, and the records it held are lost");
     }
   }

@@ -41,7 +41,7 @@ struct ServerArchive::Parts {
         archive->Flush();
         answer(Encode(archive->Report()));
       };
-      records->IsReady() ? records->Look(std::move(flush)) : flush();
+      records->IsReady() ? records->Refresh(std::move(flush)) : flush();
     };
     snapshots == nullptr ? flush_records(true) : snapshots->Flush(std::move(flush_records));
   }

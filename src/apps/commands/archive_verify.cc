@@ -162,7 +162,7 @@ absl::StatusOr<std::vector<archive::VerifiedChain>> AcceptStarts(env::ObjectStor
   std::erase_if(accepted, [](const auto& chain) { return !chain.missing_from.has_value(); });
   for (const archive::VerifiedChain& chain : accepted) {
     CAIRN_RETURN_IF_ERROR(env::Await<absl::Status>([&](auto done) {
-      archive::NoteStart(store, chain.place.folder, chain.first, std::move(done));
+      archive::PutStartMarker(store, chain.place.folder, chain.first, std::move(done));
     }));
   }
   return accepted;

@@ -40,20 +40,20 @@ void ArchiveReads::ReadLater(Done done, Read read) {
 
 void ArchiveReads::ReadProducers(const std::string& folder,
                                  absl::AnyInvocable<void(absl::StatusOr<std::string>)> done) {
-  ReadLater(std::move(done), [folder](env::ObjectStore& store, auto told) {
-    archive::FindLink(
-        store, folder,
-        [told = std::move(told)](absl::StatusOr<std::optional<archive::ObjectTail>> link) mutable {
-          if (!link.ok()) return told(link.status());
-          told(*link ? std::move((*link)->producers) : std::string());
-        });
+  ReadLater(std::move(done), [folder](env::ObjectStore& store, auto respond) {
+    archive::FindLink(store, folder,
+                      [respond = std::move(respond)](
+                          absl::StatusOr<std::optional<archive::ObjectTail>> link) mutable {
+                        if (!link.ok()) return respond(link.status());
+                        respond(*link ? std::move((*link)->producers) : std::string());
+                      });
   });
 }
 
 void ArchiveReads::ReadEntries(const std::string& folder, const archive::EntryRange& range,
                                archive::EntriesDone done) {
-  ReadLater(std::move(done), [folder, range](env::ObjectStore& store, auto told) {
-    archive::ReadEntries(store, folder, range, std::move(told));
+  ReadLater(std::move(done), [folder, range](env::ObjectStore& store, auto respond) {
+    archive::ReadEntries(store, folder, range, std::move(respond));
   });
 }
 

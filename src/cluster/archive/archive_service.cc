@@ -18,7 +18,7 @@
 namespace cairn::cluster {
 namespace {
 
-constexpr int64_t kLookEveryMs = 1'000;
+constexpr int64_t kArchiveTickMs = 1'000;
 
 // "t/0: from offset 0 to 3000".
 std::string InWords(const archive::ChainRetention::Missing& missing, const std::string& partition) {
@@ -84,7 +84,7 @@ ArchiveService::ArchiveService(Dependencies dependencies)
 void ArchiveService::Start() {
   dependencies_.node->SetArchiveReads(reads_);
   scope_.Post([this] { Tick(); });
-  scope_.Every(kLookEveryMs * 1'000'000, [this] {
+  scope_.Every(kArchiveTickMs * 1'000'000, [this] {
     Tick();
     return true;
   });
@@ -109,7 +109,7 @@ std::shared_ptr<const ArchiveService::Archived> ArchiveService::archived() const
   return archived_;
 }
 
-archive::ChainRetention::Behind ArchiveService::Work::BehindOldest() const {
+archive::ChainRetention::LogExtent ArchiveService::Work::Extent() const {
   const archive::ArchiverStatus status = archiver->status();
   return {.chain_end = status.archived_end,
           .chain_bytes = status.chain_bytes,
@@ -117,9 +117,9 @@ archive::ChainRetention::Behind ArchiveService::Work::BehindOldest() const {
 }
 
 ArchivedRange ArchiveService::Work::Range() const {
-  const archive::ChainRetention::Behind behind = BehindOldest();
-  ArchivedRange range{.end = behind.chain_end};
-  if (const auto kept = retention->kept(behind)) {
+  const archive::ChainRetention::LogExtent extent = Extent();
+  ArchivedRange range{.end = extent.chain_end};
+  if (const auto kept = retention->kept(extent)) {
     range.start = kept->start;
     range.bytes = kept->bytes;
   }
@@ -216,12 +216,12 @@ void ArchiveService::Tick() {
   if (!checking_ && NowMs() >= next_check_ms_) Check();
   if (const auto store = CheckStore(); IsReady() && store && !store->ok()) SetUsable(*store);
   if (IsReady()) {
-    topics_->Look();
-    Look([] {});
+    topics_->Poll();
+    Refresh([] {});
     WriteDue();
     RemoveDue();
     KeepBases();
-    trimmer_->Look();
+    trimmer_->Poll();
   }
   Publish();
 }
@@ -329,7 +329,7 @@ void ArchiveService::SetUsable(absl::Status usable) {
   for (auto& go_on : std::exchange(after_check_, {})) go_on();
 }
 
-void ArchiveService::Look(absl::AnyInvocable<void()> done) {
+void ArchiveService::Refresh(absl::AnyInvocable<void()> done) {
   env::ByExecutor<Led> led;
   for (const auto& hosted : dependencies_.node->host().All()) {
     if (hosted->replica != nullptr && hosted->replica->serves())
@@ -338,7 +338,7 @@ void ArchiveService::Look(absl::AnyInvocable<void()> done) {
   // The results leave out partitions that this node no longer leads.
   const base::Gather<std::vector<Led>> all(
       [this, then = std::move(done)](const std::vector<Led>& found) mutable {
-        TakeLook(found);
+        OnRefreshed(found);
         then();
       });
   for (auto& [loop, groups] : led) {
@@ -358,7 +358,7 @@ void ArchiveService::Look(absl::AnyInvocable<void()> done) {
   }
 }
 
-void ArchiveService::TakeLook(const std::vector<Led>& led) {
+void ArchiveService::OnRefreshed(const std::vector<Led>& led) {
   std::map<GroupId, Work> work;
   for (const Led& one : led) {
     if (one.committed.log == nullptr) continue;  // being opened again after a fault of the disk
@@ -480,13 +480,13 @@ void ArchiveService::RemoveDue() {
     log::RetentionPolicy policy = broker::RetentionOf(topic->settings);
     if (partition != nullptr) policy.deleted_before = partition->deleted_before;
     policy.deleted_before = std::max(policy.deleted_before, work.bases->needless_before());
-    archive::ChainRetention::Behind behind = work.BehindOldest();
-    behind.tolerates_gaps = Has(view->metadata, feature::kConcurrentArchiveDeletion);
-    if (!work.retention->IsDue(policy, behind)) continue;
+    archive::ChainRetention::LogExtent extent = work.Extent();
+    extent.tolerates_gaps = Has(view->metadata, feature::kConcurrentArchiveDeletion);
+    if (!work.retention->IsDue(policy, extent)) continue;
     ++removing_;
     // If the store refuses, retention tries again in a minute. Until then the archive only holds
     // too much.
-    work.retention->Work(policy, behind, [weak = weak_from_this()](const absl::Status& /*status*/) {
+    work.retention->Work(policy, extent, [weak = weak_from_this()](const absl::Status& /*status*/) {
       const auto self = weak.lock();
       if (self == nullptr) return;
       --self->removing_;

@@ -74,7 +74,7 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   bool IsReady() const { return checked_ && totals_.usable.ok(); }
   // Finds the led partitions and their committed records, which Report and Flush otherwise know as
   // of a second ago. Requires IsReady. `done` does not run after Stop.
-  void Look(absl::AnyInvocable<void()> done);
+  void Refresh(absl::AnyInvocable<void()> done);
   // Reports on each partition that this node leads.
   ArchiveReport Report() const;
   // Archives all committed records without the usual delay.
@@ -104,7 +104,7 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
     std::shared_ptr<archive::ChainRetention> retention;  // shared with requests to the store
     std::shared_ptr<archive::BaseWriter> bases;          // likewise
 
-    archive::ChainRetention::Behind BehindOldest() const;
+    archive::ChainRetention::LogExtent Extent() const;
     ArchivedRange Range() const;
     void Stop() const {
       archiver->Stop();
@@ -126,7 +126,7 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   // True if the metadata names this store as the cluster's archive. Otherwise it proposes the name.
   bool IsNamed();
   void SetUsable(absl::Status usable);
-  void TakeLook(const std::vector<Led>& led);
+  void OnRefreshed(const std::vector<Led>& led);
   Work MakeWork(const std::shared_ptr<const broker::HostedReplica>& hosted) const;
   void WriteDue();
   void RemoveDue();

@@ -15,7 +15,7 @@ constexpr int kMaxUnderWay = 4;
 
 }  // namespace
 
-void DiskTrimmer::Look() {
+void DiskTrimmer::Poll() {
   const int64_t now_ms = dependencies_.clock->MonotonicNs() / 1'000'000;
   if (stopped_ || now_ms < next_look_ms_ || !due_.empty() || under_way_ > 0) return;
   next_look_ms_ = now_ms + dependencies_.interval_ms;

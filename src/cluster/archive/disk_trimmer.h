@@ -41,7 +41,7 @@ class DiskTrimmer : public std::enable_shared_from_this<DiskTrimmer> {
   explicit DiskTrimmer(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
   // Call it about once a second.
-  void Look();
+  void Poll();
   void Stop() {
     stopped_ = true;
     due_.clear();

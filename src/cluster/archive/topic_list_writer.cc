@@ -61,7 +61,7 @@ archive::ArchivedTopic ToArchived(const Topic& topic) {
   return archived;
 }
 
-void TopicListWriter::Look() {
+void TopicListWriter::Poll() {
   auto view = dependencies_.metadata();
   if (view == nullptr) {
     last_.reset();  // another node takes over
@@ -175,7 +175,7 @@ void TopicListWriter::RemoveObjects(std::vector<env::ObjectInfo> objects) {
 
 void TopicListWriter::Continue() {
   busy_ = false;
-  Look();
+  Poll();
 }
 
 void TopicListWriter::FailToRemove(const absl::Status& status) {

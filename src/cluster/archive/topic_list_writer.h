@@ -43,12 +43,12 @@ class TopicListWriter : public std::enable_shared_from_this<TopicListWriter> {
   explicit TopicListWriter(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
   // Writes the list if it is due, or removes some objects. Call it about once a second.
-  void Look();
+  void Poll();
 
   // Writes the list now if it has changed. A restore finds only topics that are in the list.
   void Flush() {
     flushes_next_ = true;
-    Look();
+    Poll();
   }
 
   // Why the store did not remove the objects of deleted topics; OK if it did, or there were none.

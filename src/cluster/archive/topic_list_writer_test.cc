@@ -45,9 +45,9 @@ class TopicListWriterTest : public testing::Test {
     return result;
   }
   void PassAWeek() { clock_.SetWallMs(clock_.WallMs() + 7 * 86'400'000LL); }
-  void LookFor(int seconds) {
+  void PollFor(int seconds) {
     for (int i = 0; i < seconds; ++i) {
-      writer_->Look();
+      writer_->Poll();
       executor_.RunFor(kSecondNs);
     }
   }
@@ -78,48 +78,48 @@ class TopicListWriterTest : public testing::Test {
 
 TEST_F(TopicListWriterTest, WritesTheListWhenItHasChangedAtMostOnceAMinute) {
   AddTopic("orders");
-  LookFor(1);
+  PollFor(1);
   EXPECT_EQ(Stored().number, 1);
   EXPECT_EQ(Stored().list.Find("orders")->folder(), "orders~1");
   EXPECT_EQ(Stored().list.Find("orders")->partition_count, 2);
 
   AddTopic("logs");
   AddTopic("events");
-  LookFor(30);
+  PollFor(30);
   EXPECT_EQ(Stored().number, 1);
-  LookFor(30);
+  PollFor(30);
   EXPECT_EQ(Stored().number, 2);
   EXPECT_NE(Stored().list.Find("events"), nullptr);
 
   // The same topics in other metadata.
   view_ = std::make_shared<MetadataView>(*view_);
-  LookFor(200);
+  PollFor(200);
   EXPECT_EQ(Stored().number, 2);
   EXPECT_EQ(failures_, 0);
 }
 
 TEST_F(TopicListWriterTest, AFlushDoesNotWaitForTheMinute) {
   AddTopic("orders");
-  LookFor(1);
+  PollFor(1);
   AddTopic("logs");
   writer_->Flush();
   AddTopic("events");
   writer_->Flush();  // while the first write is under way
-  LookFor(2);
+  PollFor(2);
   EXPECT_NE(Stored().list.Find("logs"), nullptr);
   EXPECT_NE(Stored().list.Find("events"), nullptr);
 }
 
 TEST_F(TopicListWriterTest, GoesOnBehindWhatAnotherControllerWrote) {
   AddTopic("orders");
-  LookFor(1);
+  PollFor(1);
   archive::StoredTopicList others = Stored();
   others.number = 2;
   others.list.Update({{.name = "lost", .id = base::Uuid::FromRandom(9, 9), .partition_count = 1}},
                      archive::TopicList::Given::kSome, 1);
   archive::PutTopicList(store_, view_->metadata.cluster_id, others, 1, [](const auto&) {});
   AddTopic("logs");
-  LookFor(120);
+  PollFor(120);
   EXPECT_EQ(Stored().number, 3);
   EXPECT_FALSE(Stored().list.Find("lost")->deleted_ms.has_value()) << "nobody has deleted it";
   EXPECT_NE(Stored().list.Find("logs"), nullptr);
@@ -129,16 +129,16 @@ TEST_F(TopicListWriterTest, ATopicThatOlderMetadataLacksIsNotDeleted) {
   AddTopic("orders");
   const auto older = view_;
   AddTopic("logs");
-  LookFor(1);
+  PollFor(1);
   view_ = older;
-  LookFor(120);
+  PollFor(120);
   EXPECT_FALSE(Stored().list.Find("logs")->deleted_ms.has_value());
 }
 
 TEST_F(TopicListWriterTest, RemovesWhatWasDeletedAWeekAgo) {
   AddTopic("orders");
   AddTopic("logs");
-  LookFor(1);
+  PollFor(1);
   const base::Uuid cluster = view_->metadata.cluster_id;
   constexpr size_t kObjects = 1'250;  // more than are removed at a time
   for (size_t i = 0; i < kObjects; ++i) {
@@ -150,15 +150,15 @@ TEST_F(TopicListWriterTest, RemovesWhatWasDeletedAWeekAgo) {
   }
   DeleteTopic(1);
   constexpr int64_t kDayMs = 86'400'000;
-  LookFor(70);
+  PollFor(70);
   clock_.SetWallMs(clock_.WallMs() + 6 * kDayMs);
-  LookFor(70);
+  PollFor(70);
   const size_t lists = Stored().number;
   EXPECT_EQ(store_.Objects().size(), 3 * kObjects + lists);
   EXPECT_TRUE(Stored().list.Find("orders")->deleted_ms.has_value());
 
   clock_.SetWallMs(clock_.WallMs() + kDayMs);
-  LookFor(70);
+  PollFor(70);
   EXPECT_EQ(Stored().list.Find("orders"), nullptr);
   EXPECT_EQ(store_.Objects().size(), 2 * kObjects + Stored().number);
   EXPECT_EQ(failures_, 0);
@@ -166,11 +166,11 @@ TEST_F(TopicListWriterTest, RemovesWhatWasDeletedAWeekAgo) {
 
 TEST_F(TopicListWriterTest, ATopicThatLivesBetweenTwoWritesIsListedAsDeleted) {
   AddTopic("orders");
-  LookFor(1);
+  PollFor(1);
   AddTopic("scratch");
   EXPECT_EQ(Register(*RegistrarWith(view_), 2), absl::OkStatus());
   DeleteTopic(2);
-  LookFor(70);
+  PollFor(70);
   ASSERT_NE(Stored().list.Find("scratch"), nullptr);
   EXPECT_TRUE(Stored().list.Find("scratch")->deleted_ms.has_value());
 }
@@ -179,7 +179,7 @@ TEST_F(TopicListWriterTest, OutdatedMetadataDoesNotListADeletedTopic) {
   AddTopic("scratch");
   const auto outdated = view_;
   DeleteTopic(1);
-  LookFor(1);
+  PollFor(1);
   EXPECT_TRUE(absl::IsUnavailable(Register(*RegistrarWith(outdated), 1)));
   EXPECT_EQ(Stored().list.Find("scratch"), nullptr);
 }
@@ -206,51 +206,51 @@ TEST_F(TopicListWriterTest, AStreamOfNewTopicsIsThrottled) {
 TEST_F(TopicListWriterTest, ForgetsManyDeletedTopicsAtOnceButOnlyAfterTheirObjects) {
   constexpr uint64_t kTopics = 1'100;
   for (uint64_t i = 1; i <= kTopics; ++i) AddTopic("t" + std::to_string(i));
-  LookFor(1);
+  PollFor(1);
   for (const archive::ArchivedTopic& topic : Stored().list.topics) {
     store_.Put(archive::TopicFolder(view_->metadata.cluster_id, topic.folder()) + "0/0", {},
                env::PutMode::kCreate, [](const auto&) {});
     DeleteTopic(topic.number);
   }
-  LookFor(70);
+  PollFor(70);
   store_.SetDeleteFailure(absl::PermissionDeniedError("AccessDenied"));
   PassAWeek();
-  LookFor(70);
+  PollFor(70);
   EXPECT_EQ(Stored().list.topics.size(), kTopics);
   store_.SetDeleteFailure(absl::OkStatus());
   executor_.RunFor(3'600 * kSecondNs);
-  LookFor(70);
+  PollFor(70);
   EXPECT_TRUE(Stored().list.topics.empty());
   EXPECT_EQ(store_.Objects().size(), Stored().number);
 }
 
 TEST_F(TopicListWriterTest, KeepsTheObjectsOfATopicThatWasRestoredSinceTheLastList) {
   AddTopic("orders");
-  LookFor(1);
+  PollFor(1);
   const std::string folder = archive::TopicFolder(view_->metadata.cluster_id, "orders~1");
   store_.Put(folder + "0/0", {}, env::PutMode::kCreate, [](const auto&) {});
   DeleteTopic(1);
-  LookFor(70);
+  PollFor(70);
   AddTopic("restored", folder);
   PassAWeek();
-  LookFor(130);
+  PollFor(130);
   EXPECT_TRUE(store_.Objects().contains(folder + "0/0"));
 }
 
 TEST_F(TopicListWriterTest, WhoIsNotTheControllerWritesNothing) {
   leads_ = false;
   AddTopic("orders");
-  LookFor(3);
+  PollFor(3);
   EXPECT_EQ(Stored().number, 0);
 }
 
 TEST_F(TopicListWriterTest, TriesAgainWhenTheStoreIsAway) {
   AddTopic("orders");
   store_.SetFailure(absl::UnavailableError("no route"));
-  LookFor(2);
+  PollFor(2);
   EXPECT_EQ(failures_, 1);
   store_.SetFailure(absl::OkStatus());
-  LookFor(60);
+  PollFor(60);
   EXPECT_EQ(Stored().number, 1);
 }
 

@@ -377,7 +377,7 @@ void Connection::Look(int64_t now) {
   if (token_ && token_->is_withdrawn()) {
     return Refuse("the signing key or issuer of the client's token was removed or changed");
   }
-  fetch_session_->Look();
+  fetch_session_->Tick();
   if (polls_node_) return;
   if (first_ && end_ == 0) {
     if (now - started_ns_ > kIdleNs) Close();

@@ -16,11 +16,11 @@
 
 namespace cairn::kafka_rpc {
 
-// Thread-safe. Times are of the monotonic clock.
+// Thread-safe. Times are monotonic.
 class BatchOrder {
  public:
-  // A rejected batch that has not returned by then was stored elsewhere, or given up. It is less
-  // than the time for which partitions remember a producer.
+  // A rejected batch that is not retried within this time was stored elsewhere, or abandoned.
+  // Partitions remember a producer for longer.
   static constexpr int64_t kRetryNs = 300'000'000'000;
   // Beyond this many rejected batches, no batch counts as the oldest for kRetryNs.
   static constexpr size_t kMaxRejected = 1'000;
@@ -34,7 +34,8 @@ class BatchOrder {
   // Reads the header of a record batch. Absent unless its producer is idempotent.
   static std::optional<Batch> Identify(GroupId partition, std::string_view records);
 
-  // Returns true if no earlier batch is undecided or awaits its retry. One of the next two follows.
+  // Returns true if no earlier batch is in flight or awaits its retry. Call EndStored or
+  // EndRejected afterwards.
   bool Begin(const Batch& batch, int64_t now_ns);
   void EndStored(const Batch& batch);
   void EndRejected(const Batch& batch, int64_t now_ns);

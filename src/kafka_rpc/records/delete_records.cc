@@ -31,14 +31,14 @@ class RecordDeletion : public std::enable_shared_from_this<RecordDeletion> {
     TargetFinder finder(services_, *call_);
     for (const DeleteRecordsRequest::Topic& topic : request_.topics) {
       finder.SetTopic(topic.name);
-      DeleteRecordsResponse::Topic& told = response_.topics.emplace_back();
-      told.name = topic.name;
+      DeleteRecordsResponse::Topic& row = response_.topics.emplace_back();
+      row.name = topic.name;
       // The rows must not move: `accepted_` points to them.
-      told.partitions.resize(topic.partitions.size());
+      row.partitions.resize(topic.partitions.size());
       for (size_t i = 0; i < topic.partitions.size(); ++i) {
-        told.partitions[i].partition = topic.partitions[i].partition;
-        told.partitions[i].error =
-            Code(Accept(finder, topic.name, topic.partitions[i], told.partitions[i]));
+        row.partitions[i].partition = topic.partitions[i].partition;
+        row.partitions[i].error =
+            Code(Accept(finder, topic.name, topic.partitions[i], row.partitions[i]));
       }
     }
     services_.node.topics().DeleteRecords(
@@ -54,12 +54,12 @@ class RecordDeletion : public std::enable_shared_from_this<RecordDeletion> {
  private:
   struct Accepted {
     std::shared_ptr<broker::Partition> partition;  // shared with its readers
-    DeleteRecordsResponse::Partition* told;
+    DeleteRecordsResponse::Partition* row;
   };
 
   ErrorCode Accept(const TargetFinder& finder, std::string_view topic,
                    const DeleteRecordsRequest::Partition& asked,
-                   DeleteRecordsResponse::Partition& told) {
+                   DeleteRecordsResponse::Partition& row) {
     Target target = finder.Find(asked.partition);
     if (target.error != ErrorCode::kNone) return target.error;
     const auto info = services_.node.DescribeTopic(topic);
@@ -77,15 +77,15 @@ class RecordDeletion : public std::enable_shared_from_this<RecordDeletion> {
     places_.push_back({.topic = cluster::TopicOf(target.group),
                        .partition = PartitionId(asked.partition),
                        .before = is_within ? Offset(static_cast<uint64_t>(asked.offset)) : end});
-    accepted_.push_back({std::move(target.partition), &told});
+    accepted_.push_back({std::move(target.partition), &row});
     return ErrorCode::kNone;
   }
 
   void Answer(const absl::Status& status) {
     for (const Accepted& one : accepted_) {
-      one.told->error = Code(CodeOf(status));
+      one.row->error = Code(CodeOf(status));
       if (status.ok())
-        one.told->log_start = static_cast<int64_t>(one.partition->log_start().value());
+        one.row->log_start = static_cast<int64_t>(one.partition->log_start().value());
     }
     call_->Answer(response_);
   }

@@ -34,17 +34,18 @@ class DeleteRecordsTest : public KafkaServerTest {
   }
 
   // Error and beginning of each partition that is asked for with an offset.
-  using Told = std::vector<std::pair<ErrorCode, int64_t>>;
-  Told Delete(const std::string& topic, std::vector<DeleteRecordsRequest::Partition> partitions) {
+  using Results = std::vector<std::pair<ErrorCode, int64_t>>;
+  Results Delete(const std::string& topic,
+                 std::vector<DeleteRecordsRequest::Partition> partitions) {
     DeleteRecordsRequest request;
     request.topics.push_back({.name = topic, .partitions = std::move(partitions)});
     TestClient client(address_);
     const auto answer = client.Call<DeleteRecordsResponse>(request, 2);
-    Told told;
+    Results results;
     for (const auto& one : (*answer)->topics.at(0).partitions) {
-      told.emplace_back(static_cast<ErrorCode>(one.error), one.log_start);
+      results.emplace_back(static_cast<ErrorCode>(one.error), one.log_start);
     }
-    return told;
+    return results;
   }
 };
 
@@ -53,7 +54,7 @@ TEST_F(DeleteRecordsTest, RecordsBeforeAnOffsetCannotBeReadAnyMore) {
   Produce("orders", 0, 5);
   Produce("orders", 1, 3);
   EXPECT_EQ(Delete("orders", {{.partition = 1, .offset = -1}, {.partition = 0, .offset = 2}}),
-            (Told{{ErrorCode::kNone, 3}, {ErrorCode::kNone, 2}}));
+            (Results{{ErrorCode::kNone, 3}, {ErrorCode::kNone, 2}}));
   EXPECT_TRUE(absl::IsOutOfRange(
       Find("orders", 0)->ReadNow(Offset(1), 1, broker::ReadSource::kDisk).status()));
   EXPECT_EQ(Find("orders", 0)->ReadNow(Offset(2), 1, broker::ReadSource::kDisk)->log_start,
@@ -61,7 +62,7 @@ TEST_F(DeleteRecordsTest, RecordsBeforeAnOffsetCannotBeReadAnyMore) {
   EXPECT_EQ(Find("orders", 1)->log_start(), Offset(3));
   Produce("orders", 1, 1);
   EXPECT_EQ(Find("orders", 1)->high_watermark(), Offset(4)) << "offsets go on";
-  EXPECT_EQ(Delete("orders", {{.partition = 0, .offset = 1}}), (Told{{ErrorCode::kNone, 2}}))
+  EXPECT_EQ(Delete("orders", {{.partition = 0, .offset = 1}}), (Results{{ErrorCode::kNone, 2}}))
       << "what is deleted stays so";
 }
 
@@ -72,23 +73,23 @@ TEST_F(DeleteRecordsTest, BadPartitionsAreRefusedAndTheOthersAreDone) {
                               {.partition = 7, .offset = 0},
                               {.partition = 0, .offset = -2},
                               {.partition = 0, .offset = 1}}),
-            (Told{{ErrorCode::kOffsetOutOfRange, -1},
-                  {ErrorCode::kUnknownTopicOrPartition, -1},
-                  {ErrorCode::kOffsetOutOfRange, -1},
-                  {ErrorCode::kNone, 1}}));
+            (Results{{ErrorCode::kOffsetOutOfRange, -1},
+                     {ErrorCode::kUnknownTopicOrPartition, -1},
+                     {ErrorCode::kOffsetOutOfRange, -1},
+                     {ErrorCode::kNone, 1}}));
   EXPECT_EQ(Delete("nothing", {{.partition = 0, .offset = 0}}),
-            (Told{{ErrorCode::kUnknownTopicOrPartition, -1}}));
+            (Results{{ErrorCode::kUnknownTopicOrPartition, -1}}));
 }
 
 TEST_F(DeleteRecordsTest, ATopicThatKeepsTheLastRecordOfEachKeyLosesNone) {
   CreateTopic("changes", 1, {.cleanup_policy = broker::kCleanupCompact});
   Produce("changes", 0, 2);
   EXPECT_EQ(Delete("changes", {{.partition = 0, .offset = 1}}),
-            (Told{{ErrorCode::kPolicyViolation, -1}}));
+            (Results{{ErrorCode::kPolicyViolation, -1}}));
   EXPECT_THAT(observer_.refused(), testing::ElementsAre(testing::HasSubstr("compact,delete")));
   AwaitCoordinator("billing");
   EXPECT_EQ(Delete("__groups", {{.partition = 0, .offset = 0}}),
-            (Told{{ErrorCode::kInvalidTopic, -1}}));
+            (Results{{ErrorCode::kInvalidTopic, -1}}));
   EXPECT_EQ(Find("changes", 0)->log_start(), Offset(0));
 }
 

@@ -17,7 +17,7 @@ constexpr int32_t kNewSessionEpoch = 0;
 constexpr size_t kRefreshedPartitions = 16;
 // How long granted memory is kept for the next request.
 constexpr int64_t kGrantedMemoryNs = 1'000'000'000;
-constexpr int kIdleLooks = 5;
+constexpr int kIdleTicks = 5;
 // A topic's name counts as one more partition for each so many bytes. Valid names are shorter.
 constexpr size_t kNameBytesPerPartition = 256;
 
@@ -62,7 +62,7 @@ kafka::ErrorCode FetchSession::AdvanceEpoch(const kafka::FetchRequest& request, 
   constexpr int32_t kLargest = std::numeric_limits<int32_t>::max();
   const int32_t epoch = request.session_epoch;
   ++request_;
-  idle_looks_ = 0;
+  idle_ticks_ = 0;
   is_incremental_ = epoch != kNoSessionEpoch && epoch != kNewSessionEpoch;
   if (!is_incremental_) {
     // An id only has to differ from the earlier ones of its connection.
@@ -232,9 +232,9 @@ void FetchSession::Wake() {
   if (auto wake = std::exchange(wake_, nullptr)) wake();
 }
 
-void FetchSession::Look() {
-  if (idle_looks_ == kIdleLooks) Invalidate();
-  if (idle_looks_ <= kIdleLooks) ++idle_looks_;
+void FetchSession::Tick() {
+  if (idle_ticks_ == kIdleTicks) Invalidate();
+  if (idle_ticks_ <= kIdleTicks) ++idle_ticks_;
 }
 
 void FetchSession::Stop() {

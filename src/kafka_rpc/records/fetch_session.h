@@ -132,7 +132,7 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   bool has_news() const { return !ready_.empty() || !memory_.empty(); }
 
   // Call it about once a second. An idle client must not keep the files of deleted partitions open.
-  void Look();
+  void Tick();
   // Forgets all partitions, and ends their waits.
   void Stop();
 
@@ -170,7 +170,7 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   uint64_t last_wait_number_ = 0;
   size_t next_refreshed_ = 0;  // in slots_
 
-  int idle_looks_ = 0;  // since the last request
+  int idle_ticks_ = 0;  // since the last request
   std::optional<int64_t> answered_ns_;
 
   bool awaits_memory_ = false;

@@ -199,10 +199,10 @@ struct Listing {
     TargetFinder finder(services, *call, IsolationOf(request));
     for (const auto& topic : request.topics) {
       finder.SetTopic(topic.name);
-      auto& told = response.topics.emplace_back();
-      told.name = topic.name;
+      auto& row = response.topics.emplace_back();
+      row.name = topic.name;
       for (const auto& partition : topic.partitions) {
-        told.partitions.push_back(
+        row.partitions.push_back(
             answer(partition, finder.Find(partition.partition, partition.current_epoch)));
       }
     }

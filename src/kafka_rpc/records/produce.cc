@@ -1,5 +1,5 @@
-// Produce: batches to the partitions that this node leads, and of clients that do not find the
-// leader to those of other nodes.
+// Produce: appends batches to the partitions that this node leads. Batches for other leaders are
+// forwarded for gateway clients, and for clients that fail to find the leader.
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
@@ -43,50 +43,50 @@ size_t CountPartitions(const ProduceRequest& request) {
   return count;
 }
 
-// What the producer did before was wrong, or is forgotten; its batch may be fine.
+// True for errors about the producer's state rather than the batch's content.
 bool IsAboutProducer(ErrorCode code) {
   return code == ErrorCode::kOutOfOrderSequence || code == ErrorCode::kDuplicateSequence ||
          code == ErrorCode::kInvalidProducerEpoch || code == ErrorCode::kUnknownProducer;
 }
 
-// One request on its way. Each partition's answer comes on its shard's thread, to a place of its
-// own; the last one ends it, or the client's time.
-class Production : public std::enable_shared_from_this<Production> {
+// One running Produce request. Each partition's shard writes its result to a separate slot. The
+// response is sent after the last result, or at the client's timeout.
+class ProduceTask : public std::enable_shared_from_this<ProduceTask> {
  public:
-  // `names`: those that a request with topic ids borrows; otherwise null.
-  Production(const Services& services, CallPtr call, ProduceRequest request,
-             std::shared_ptr<const TopicNames> names)
+  // `names` owns the topic names of a request that uses topic IDs, and is otherwise null.
+  ProduceTask(const Services& services, CallPtr call, ProduceRequest request,
+              std::shared_ptr<const TopicNames> names)
       : services_(services),
         call_(std::move(call)),
         names_(std::move(names)),
         request_(std::move(request)),
         outcomes_(CountPartitions(request_)) {
     for (const ProduceRequest::Topic& topic : request_.topics) {
-      ProduceResponse::Topic& told = response_.topics.emplace_back();
-      told.name = topic.name;
-      told.topic_id = topic.topic_id;
-      told.partitions.resize(topic.partitions.size());
+      ProduceResponse::Topic& row = response_.topics.emplace_back();
+      row.name = topic.name;
+      row.topic_id = topic.topic_id;
+      row.partitions.resize(topic.partitions.size());
     }
   }
 
-  // What is not stored in the client's time may be stored later. On the loop.
-  void ExpireInTime() {
+  // Starts the client's timeout. A batch that times out may still be stored. Runs on the loop.
+  void StartTimeout() {
     if (request_.acks == 0 || ended_ || call_->abandoned()) return;
     const int64_t timeout_ns = std::max(request_.timeout_ms, 0) * int64_t{1'000'000};
     call_->OnExpiry(call_->start_ns() + timeout_ns,
                     [self = shared_from_this()] { self->Expire(); });
   }
 
-  // The loop, or a worker.
+  // Runs on the loop or on a worker.
   void Run() {
     TargetFinder finder(services_, *call_);
-    size_t place = 0;
+    size_t slot = 0;
     for (size_t i = 0; i < request_.topics.size(); ++i) {
       const ProduceRequest::Topic& topic = request_.topics[i];
       names_ != nullptr ? finder.SetTopic(topic.name, topic.topic_id) : finder.SetTopic(topic.name);
       for (size_t j = 0; j < topic.partitions.size(); ++j) {
         Append(finder, topic.partitions[j],
-               {&response_.topics[i].partitions[j], &outcomes_[place++], topic.name});
+               {&response_.topics[i].partitions[j], &outcomes_[slot++], topic.name});
       }
     }
     CountDown();
@@ -99,7 +99,7 @@ class Production : public std::enable_shared_from_this<Production> {
     in_transaction_.insert(verified.partitions.begin(), verified.partitions.end());
   }
 
-  // The same error for all partitions.
+  // Rejects all partitions with the same error.
   void RefuseAll(ErrorCode code, std::string_view why) {
     for (ProduceResponse::Topic& topic : response_.topics) {
       call_->NoteRefused(topic.name, {code, std::string(why)});
@@ -120,17 +120,17 @@ class Production : public std::enable_shared_from_this<Production> {
 
  private:
   struct Outcome {
-    std::string text;  // what error_text borrows
+    std::string text;  // owns the response's error_text
     std::atomic<bool> known{false};
   };
-  struct Place {
-    ProduceResponse::Partition* told;
+  struct Slot {
+    ProduceResponse::Partition* row;
     Outcome* outcome;
     std::string_view topic;
-    std::optional<BatchOrder::Batch> order = {};  // begun, until the outcome is known
+    std::optional<BatchOrder::Batch> order = {};  // set for an idempotent producer
   };
 
-  // For a batch that has not reached Append.
+  // Updates the BatchOrder for a batch that is rejected before Append.
   void NoteRejected(std::string_view name, const ProduceRequest::Partition& from) const {
     const auto view = services_.node.metadata();
     const cluster::Topic* const topic = view->metadata.FindTopic(name);
@@ -142,49 +142,47 @@ class Production : public std::enable_shared_from_this<Production> {
     }
   }
 
-  void Append(const TargetFinder& finder, const ProduceRequest::Partition& from, Place place) {
-    place.told->partition = from.partition;
+  void Append(const TargetFinder& finder, const ProduceRequest::Partition& from, Slot slot) {
+    slot.row->partition = from.partition;
     const Target target = finder.Find(from.partition);
     log::Batch batch;
     const std::string_view records = from.records ? from.records->view : std::string_view();
-    if (target.partition != nullptr) place.order = BatchOrder::Identify(target.group, records);
-    const bool is_oldest =
-        place.order && call_->batch_order().Begin(*place.order, call_->start_ns());
+    if (target.partition != nullptr) slot.order = BatchOrder::Identify(target.group, records);
+    const bool is_oldest = slot.order && call_->batch_order().Begin(*slot.order, call_->start_ns());
     if (target.partition != nullptr) {
       const absl::Status permitted =
-          operations::AuthorizeAppend(services_.node, call_->client(), {place.topic, appender_});
+          operations::AuthorizeAppend(services_.node, call_->client(), {slot.topic, appender_});
       if (!permitted.ok())
-        return Refuse(place, {CodeOf(permitted), std::string(permitted.message())});
+        return Refuse(slot, {CodeOf(permitted), std::string(permitted.message())});
     }
     // A producer continues its sequence when the partition has forgotten it, or the topic was
     // created again. With KIP-890, each transaction begins at sequence 0.
     const bool begins_at_0 = transaction_ != 0 && call_->header().version >= kFirstVersionThatAdds;
     const auto store = [&] {
       batch.may_begin_anywhere = is_oldest && !begins_at_0;
-      Store(target, std::move(batch), place);
+      Store(target, std::move(batch), slot);
     };
     if (target.error == ErrorCode::kNotLeader && target.leads.leader.value() != 0 &&
         !kafka::DecodeBatch(records, batch) &&
-        call_->refused().PassesOn(target.group, batch, services_.clock.MonotonicNs())) {
+        call_->refused().ShouldForward(target.group, batch, services_.clock.MonotonicNs())) {
       return store();
     }
     if (target.error != ErrorCode::kNone) {
       if (target.error == ErrorCode::kNotLeader && target.leads.leader.value() == 0) {
-        call_->refused().StopPassing(target.group, services_.clock.MonotonicNs());
+        call_->refused().StopForwarding(target.group, services_.clock.MonotonicNs());
       }
-      place.told->current_leader = target.CurrentLeader();
-      if (place.told->current_leader) AddEndpoint(target.leads.leader);
-      return Refuse(place, {target.error, ""});
+      slot.row->current_leader = target.CurrentLeader();
+      if (slot.row->current_leader) AddEndpoint(target.leads.leader);
+      return Refuse(slot, {target.error, ""});
     }
-    // Also when the producer is refused: it looks at this before it begins a new epoch.
-    place.told->log_start = LogStart(target);
-    if (auto refusal = kafka::DecodeBatch(records, batch))
-      return Refuse(place, *std::move(refusal));
+    // Also set for a rejected producer, which reads it before it begins a new epoch.
+    slot.row->log_start = LogStart(target);
+    if (auto refusal = kafka::DecodeBatch(records, batch)) return Refuse(slot, *std::move(refusal));
     store();
   }
 
-  // The address of a leader that the answer names: clients may not know the node yet. By Run's
-  // thread.
+  // Adds a leader's address to the response, because the client may not know that node yet. Called
+  // only from Run.
   void AddEndpoint(NodeId node) {
     if (!response_.node_endpoints) response_.node_endpoints.emplace();
     auto& endpoints = *response_.node_endpoints;
@@ -202,89 +200,89 @@ class Production : public std::enable_shared_from_this<Production> {
     }
   }
 
-  // Clients of a gateway are not told where the log of another node begins.
+  // The log start is unknown for a gateway client whose partition is led by another node.
   int64_t LogStart(const Target& target) const {
     if (services_.gateway != nullptr && !target.leads.serves_here) return kafka::kNoOffset;
     return static_cast<int64_t>(target.partition->log_start().value());
   }
 
-  void Store(const Target& target, log::Batch batch, Place place) {
+  void Store(const Target& target, log::Batch batch, Slot slot) {
     batch.is_copy = appender_ == operations::Appender::kKafkaMirror &&
-                    call_->client().May(operations::kProduceAsMirror, place.topic);
+                    call_->client().May(operations::kProduceAsMirror, slot.topic);
     if (batch.transaction.role != log::TransactionRole::kNone) {
       if (!request_.transaction) {
-        return Refuse(place, {ErrorCode::kTransactionNotPermitted,
-                              "a transactional batch needs a transactional id"});
+        return Refuse(slot, {ErrorCode::kTransactionNotPermitted,
+                             "a transactional batch needs a transactional id"});
       }
       if (!in_transaction_.contains(target.group)) {  // its topic was created meanwhile
-        call_->refused().StopPassing(target.group, services_.clock.MonotonicNs());
-        return Refuse(place, {ErrorCode::kNotEnoughReplicas, "the partition is new; try again"});
+        call_->refused().StopForwarding(target.group, services_.clock.MonotonicNs());
+        return Refuse(slot, {ErrorCode::kNotEnoughReplicas, "the partition is new; try again"});
       }
       if (producer_ != kafka::BatchProducer{batch.producer_id, batch.producer_epoch}) {
-        return Refuse(place, {ErrorCode::kInvalidRecord,
-                              "the batches of a request have different producers"});
+        return Refuse(
+            slot, {ErrorCode::kInvalidRecord, "the batches of a request have different producers"});
       }
       batch.transaction.number = transaction_;
     }
-    missing_.fetch_add(1, std::memory_order_relaxed);
-    if (!target.leads.leads_here) call_->refused().BeginPassing(target.group);
+    pending_.fetch_add(1, std::memory_order_relaxed);
+    if (!target.leads.leads_here) call_->refused().BeginForward(target.group);
     batch.sender = call_->client().pool_user();
     target.partition->Produce(
         std::move(batch), std::nullopt,
-        [self = shared_from_this(), place, target](absl::StatusOr<broker::ProduceResult> result) {
+        [self = shared_from_this(), slot, target](absl::StatusOr<broker::ProduceResult> result) {
           if (result.ok()) {
-            if (place.order) self->call_->batch_order().EndStored(*place.order);
-            place.told->base_offset = static_cast<int64_t>(result->base_offset.value());
-            place.told->log_start = self->LogStart(target);
-            if (target.append_time) place.told->append_time_ms = result->timestamp_ms;
-            place.outcome->known.store(true, std::memory_order_release);
+            if (slot.order) self->call_->batch_order().EndStored(*slot.order);
+            slot.row->base_offset = static_cast<int64_t>(result->base_offset.value());
+            slot.row->log_start = self->LogStart(target);
+            if (target.append_time) slot.row->append_time_ms = result->timestamp_ms;
+            slot.outcome->known.store(true, std::memory_order_release);
           } else {
-            self->RefuseStored(target.group, result.status(), place);
+            self->OnAppendFailed(target.group, result.status(), slot);
           }
-          if (!target.leads.leads_here) self->call_->refused().EndPassing(target.group);
+          if (!target.leads.leads_here) self->call_->refused().EndForward(target.group);
           self->CountDown();
         });
   }
 
-  void RefuseStored(GroupId group, const absl::Status& why, Place place) {
+  void OnAppendFailed(GroupId group, const absl::Status& why, Slot slot) {
     RefusedPartitions& refused = call_->refused();
     const int64_t now_ns = services_.clock.MonotonicNs();
     ErrorCode code = CodeOf(why);
     if (code == ErrorCode::kNotEnoughReplicas) call_->verified().Clear();
     if (code == ErrorCode::kNotLeader || code == ErrorCode::kNotEnoughReplicas) {
-      refused.StopPassing(group, now_ns);
-    } else if (code == ErrorCode::kOutOfOrderSequence && refused.IsBehindRefused(group, now_ns)) {
-      code = ErrorCode::kNotLeader;  // the batches before it are on their way again
+      refused.StopForwarding(group, now_ns);
+    } else if (code == ErrorCode::kOutOfOrderSequence && refused.FollowsRefused(group, now_ns)) {
+      code = ErrorCode::kNotLeader;  // the client is retrying the earlier batches
     }
     for (const int32_t position : broker::BadRecordsOf(why)) {
-      place.told->bad_records.push_back(
+      slot.row->bad_records.push_back(
           {position, code == ErrorCode::kInvalidTimestamp
                          ? "the record's timestamp is outside the topic's bounds"
                      : base::HasReason(why, base::reason::kInvalidSchemaId)
                          ? "the record lacks a schema ID of the topic's subject"
                          : "the record has no key, which a compacted topic requires"});
     }
-    Refuse(place, {code, std::string(base::StdView(why.message()))});
+    Refuse(slot, {code, std::string(base::StdView(why.message()))});
   }
 
-  void Refuse(Place place, kafka::Refusal refusal) {
-    if (place.order) call_->batch_order().EndRejected(*place.order, services_.clock.MonotonicNs());
+  void Refuse(Slot slot, kafka::Refusal refusal) {
+    if (slot.order) call_->batch_order().EndRejected(*slot.order, services_.clock.MonotonicNs());
     if (kafka::IsForGood(refusal.code)) {
-      call_->NoteRefused(base::StrCat(place.topic, "/", place.told->partition), refusal);
+      call_->NoteRefused(base::StrCat(slot.topic, "/", slot.row->partition), refusal);
     }
-    if (!IsAboutProducer(refusal.code)) place.told->log_start = kafka::kNoOffset;
-    place.told->error = Code(refusal.code);
-    place.outcome->text = std::move(refusal.why);
-    if (!place.outcome->text.empty()) place.told->error_text = place.outcome->text;
-    place.outcome->known.store(true, std::memory_order_release);
+    if (!IsAboutProducer(refusal.code)) slot.row->log_start = kafka::kNoOffset;
+    slot.row->error = Code(refusal.code);
+    slot.outcome->text = std::move(refusal.why);
+    if (!slot.outcome->text.empty()) slot.row->error_text = slot.outcome->text;
+    slot.outcome->known.store(true, std::memory_order_release);
     failed_.store(true, std::memory_order_relaxed);
   }
 
   void CountDown() {
-    // What the others have written is seen by whoever comes last.
-    if (missing_.fetch_sub(1, std::memory_order_acq_rel) != 1 || ended_.exchange(true)) return;
+    // The memory order makes all results visible to the thread that finishes last.
+    if (pending_.fetch_sub(1, std::memory_order_acq_rel) != 1 || ended_.exchange(true)) return;
     if (request_.acks != 0) return call_->Answer(response_);
-    // All that a client hears which wants no answers is that the connection ends.
+    // With acks=0, closing the connection is the only way to report an error.
     if (failed_) return call_->Refuse(FirstError());
     call_->AnswerNothing();
   }
@@ -294,15 +292,15 @@ class Production : public std::enable_shared_from_this<Production> {
     ProduceResponse response;
     const Outcome* outcome = outcomes_.data();
     for (size_t i = 0; i < request_.topics.size(); ++i) {
-      ProduceResponse::Topic& told = response.topics.emplace_back();
-      told.name = request_.topics[i].name;
-      told.topic_id = request_.topics[i].topic_id;
+      ProduceResponse::Topic& row = response.topics.emplace_back();
+      row.name = request_.topics[i].name;
+      row.topic_id = request_.topics[i].topic_id;
       for (size_t j = 0; j < request_.topics[i].partitions.size(); ++j, ++outcome) {
         if (outcome->known.load(std::memory_order_acquire)) {
-          told.partitions.push_back(response_.topics[i].partitions[j]);
+          row.partitions.push_back(response_.topics[i].partitions[j]);
         } else {
-          told.partitions.push_back({.partition = request_.topics[i].partitions[j].partition,
-                                     .error = Code(ErrorCode::kRequestTimedOut)});
+          row.partitions.push_back({.partition = request_.topics[i].partitions[j].partition,
+                                    .error = Code(ErrorCode::kRequestTimedOut)});
         }
       }
     }
@@ -325,49 +323,49 @@ class Production : public std::enable_shared_from_this<Production> {
   const operations::Appender appender_ = call_->header().client_id == broker::kMirrorClientId
                                              ? operations::Appender::kKafkaMirror
                                              : operations::Appender::kProducer;
-  const std::shared_ptr<const TopicNames> names_;  // shared with all who asked for them
+  const std::shared_ptr<const TopicNames> names_;  // shared with other requests
   const ProduceRequest request_;
   ProduceResponse response_;
-  std::deque<env::HostPort> addresses_;  // what the response borrows
+  std::deque<env::HostPort> addresses_;  // borrowed by the response
   std::list<std::string> racks_;         // likewise
   std::vector<Outcome> outcomes_;        // of all partitions, in the order of the request
-  std::atomic<size_t> missing_{1};       // answers; one is Run's
+  std::atomic<size_t> pending_{1};       // outstanding results, plus one for Run
   std::atomic<bool> failed_{false};
   std::atomic<bool> ended_{false};
-  int64_t transaction_ = 0;  // its number
+  int64_t transaction_ = 0;  // the transaction's number, or 0
   kafka::BatchProducer producer_;
   std::set<GroupId> in_transaction_;
 };
 
-// Whether the node compresses what it stores in this topic.
+// True if the node compresses this topic's batches.
 bool IsCompressedByNode(const Services& services, std::string_view name) {
   const auto view = services.node.metadata();
   const cluster::Topic* const topic = view->metadata.FindTopic(name);
   return topic != nullptr && broker::BatchRulesOf(topic->settings).codec.has_value();
 }
 
-// Whether checking the batches takes longer than a loop has.
+// True if validating the batches would block the event loop for too long.
 bool TakesLong(const Services& services, const ProduceRequest& request) {
   constexpr size_t kCodecAt = 22;
   constexpr char kCodecBits = 7;
   size_t plain_bytes = 0;
-  size_t packed_bytes = 0;
+  size_t compressed_bytes = 0;
   for (const ProduceRequest::Topic& topic : request.topics) {
     for (const ProduceRequest::Partition& partition : topic.partitions) {
       const std::string_view records = partition.records ? partition.records->view : "";
-      const bool packed = records.size() > kCodecAt && (records[kCodecAt] & kCodecBits) != 0;
-      (packed ? packed_bytes : plain_bytes) += records.size();
+      const bool compressed = records.size() > kCodecAt && (records[kCodecAt] & kCodecBits) != 0;
+      (compressed ? compressed_bytes : plain_bytes) += records.size();
     }
   }
-  if (plain_bytes > kMaxPlainBytesOnLoop || packed_bytes > kMaxPackedBytesOnLoop) return true;
+  if (plain_bytes > kMaxPlainBytesOnLoop || compressed_bytes > kMaxPackedBytesOnLoop) return true;
   return plain_bytes > kMaxPackedBytesOnLoop &&
          std::ranges::any_of(request.topics, [&](const ProduceRequest::Topic& topic) {
            return IsCompressedByNode(services, topic.name);
          });
 }
 
-// What to ask the coordinator before the transactional batches of a request are stored. Leaves out
-// the partitions that will be refused anyway.
+// The coordinator request that must succeed before transactional batches are stored. Omits the
+// partitions that will be rejected anyway.
 transactions::Request VerificationOf(const Services& services, const Call& call,
                                      const ProduceRequest& request) {
   const bool adds = call.header().version >= kFirstVersionThatAdds;
@@ -393,67 +391,67 @@ transactions::Request VerificationOf(const Services& services, const Call& call,
   return verify;
 }
 
-// The requests after this one wait until its batches are handed over, so that they keep their
-// order. It cannot expire before that, because its answer would let them pass.
+// Later requests wait until this one's batches reach their partitions, which preserves their order.
+// The timeout starts no earlier, because its response would release them.
 void RunInOrder(const Services& services, const CallPtr& call,
-                const std::shared_ptr<Production>& production, bool takes_long) {
+                const std::shared_ptr<ProduceTask>& task, bool takes_long) {
   if (!takes_long) {
-    production->ExpireInTime();
-    production->Run();
+    task->StartTimeout();
+    task->Run();
     return call->AllowNext();
   }
   call->HoldNext();
-  const bool queued = services.workers.Submit([call, production] {
-    production->Run();
-    call->loop().Post([call, production] {
-      production->ExpireInTime();
+  const bool queued = services.workers.Submit([call, task] {
+    task->Run();
+    call->loop().Post([call, task] {
+      task->StartTimeout();
       call->AllowNext();
     });
   });
   if (queued) return;
   call->AllowNext();
-  production->RefuseAll(ErrorCode::kRequestTimedOut, "the node is overloaded; try again");
+  task->RefuseAll(ErrorCode::kRequestTimedOut, "the node is overloaded; try again");
 }
 
 void VerifyAndRun(const Services& services, const CallPtr& call,
-                  const std::shared_ptr<Production>& production,
-                  const transactions::Request& verify, bool takes_long) {
+                  const std::shared_ptr<ProduceTask>& task, const transactions::Request& verify,
+                  bool takes_long) {
   if (const int64_t number = call->verified().Find(verify); number != 0) {
-    production->SetTransaction(verify, number);
-    return RunInOrder(services, call, production, takes_long);
+    task->SetTransaction(verify, number);
+    return RunInOrder(services, call, task, takes_long);
   }
   call->HoldNext();
   services.transactions.Ask(
-      verify, env::On(call->loop(), [&services, call, production, verify,
+      verify, env::On(call->loop(), [&services, call, task, verify,
                                      takes_long](const transactions::Answer& answer) {
         if (answer.error == ErrorCode::kNone) {
           if (verify.operation == transactions::Operation::kAdd)
             call->verified().Add(verify, answer.number);
-          production->SetTransaction(verify, answer.number);
-          return RunInOrder(services, call, production, takes_long);
+          task->SetTransaction(verify, answer.number);
+          return RunInOrder(services, call, task, takes_long);
         }
-        // The batches behind these get an error that the client retries.
+        // Later batches get an error that the client retries.
         for (const GroupId partition : verify.partitions) {
-          call->refused().StopPassing(partition, services.clock.MonotonicNs());
+          call->refused().StopForwarding(partition, services.clock.MonotonicNs());
         }
-        production->RefuseAll(TransactionErrorFor(*call, answer.error),
-                              "the transaction coordinator has not confirmed these partitions");
+        task->RefuseAll(TransactionErrorFor(*call, answer.error),
+                        "the transaction coordinator has not confirmed these partitions");
         call->AllowNext();
       }));
 }
 
-void StartProduction(const Services& services, const CallPtr& call,
-                     const std::shared_ptr<Production>& production,
-                     const std::optional<transactions::Request>& verify, bool takes_long) {
+void RunWhenReady(const Services& services, const CallPtr& call,
+                  const std::shared_ptr<ProduceTask>& task,
+                  const std::optional<transactions::Request>& verify, bool takes_long) {
   if (!operations::IsReadyToAppend(services.node) && !call->abandoned()) {
     call->HoldNext();
     call->loop().PostAfter(kNodeStartPollNs, [=, &services] {
-      StartProduction(services, call, production, verify, takes_long);
+      RunWhenReady(services, call, task, verify, takes_long);
     });
   } else if (!verify || verify->partitions.empty()) {
-    RunInOrder(services, call, production, takes_long);
+    RunInOrder(services, call, task, takes_long);
   } else {
-    VerifyAndRun(services, call, production, *verify, takes_long);
+    VerifyAndRun(services, call, task, *verify, takes_long);
   }
 }
 
@@ -471,17 +469,17 @@ void Handle(const Services& services, const CallPtr& call, kafka::ProduceRequest
   if (request.transaction && may_transact) verify = VerificationOf(services, *call, request);
   const int16_t acks = request.acks;
   const bool takes_long = TakesLong(services, request);
-  const auto production =
-      std::make_shared<Production>(services, call, std::move(request), std::move(names));
+  const auto task =
+      std::make_shared<ProduceTask>(services, call, std::move(request), std::move(names));
   if (!may_transact) {
-    return production->RefuseAll(ErrorCode::kTransactionNotPermitted,
-                                 "no permission to produce with this transactional id");
+    return task->RefuseAll(ErrorCode::kTransactionNotPermitted,
+                           "no permission to produce with this transactional id");
   }
-  // One acknowledgement is as good as all: the leader waits for a majority.
+  // acks=1 behaves like acks=all: the leader always waits for a quorum.
   if (acks < -1 || acks > 1) {
-    return production->RefuseAll(ErrorCode::kInvalidRequiredAcks, "acks must be 0, 1 or all");
+    return task->RefuseAll(ErrorCode::kInvalidRequiredAcks, "acks must be 0, 1 or all");
   }
-  StartProduction(services, call, production, verify, takes_long);
+  RunWhenReady(services, call, task, verify, takes_long);
 }
 
 }  // namespace cairn::kafka_rpc

@@ -1,4 +1,4 @@
-// InitProducerId: ids that make retries recognisable.
+// InitProducerId: allocates the producer IDs by which partitions detect retries.
 #include "base/strings.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/transactions/transactional_requests.h"
@@ -23,7 +23,7 @@ void InitTransactional(const Services& services, const CallPtr& call,
                              .producer = {request.producer_id, request.producer_epoch},
                              .timeout_ms = request.transaction_ms,
                              .user = call->client().pool_user()};
-  // A late copy would fence the running producer. With a producer id, the epoch tells one.
+  // A delayed duplicate would fence the running producer. With a producer ID, the epoch reveals it.
   if (request.producer_id < 0) init.origin = call->origin();
   AskCoordinator(
       services, call, std::move(init),
@@ -52,14 +52,15 @@ void Handle(const Services& services, const CallPtr& call, kafka::InitProducerId
     if (!call->client().CheckSomewhere(call->operation())) {
       return Refuse(call, ErrorCode::kClusterNotPermitted);
     }
-    // Always a new one, whatever the client had: its old sequences then mean nothing.
+    // Always allocate a new ID, so that the client's old sequence numbers no longer apply.
     services.node.AllocateProducerId([call](const absl::StatusOr<int64_t>& id) {
       if (!id.ok()) {
-        // What passes has to be the one code after which all clients ask again: with others some
-        // give their producer up.
+        // A transient error needs the one code that all clients retry. Some treat other codes as
+        // fatal.
         const ErrorCode code = CodeOf(id.status());
-        const bool passes = code == ErrorCode::kNotLeader || code == ErrorCode::kRequestTimedOut;
-        return Refuse(call, passes ? ErrorCode::kCoordinatorLoading : code);
+        const bool is_transient =
+            code == ErrorCode::kNotLeader || code == ErrorCode::kRequestTimedOut;
+        return Refuse(call, is_transient ? ErrorCode::kCoordinatorLoading : code);
       }
       InitProducerIdResponse response;
       response.producer_id = *id;

@@ -1,11 +1,12 @@
-// RefusedPartitions: to which partitions batches of a connection were refused, and for how long.
+// RefusedPartitions: the partitions for which a connection's batches were recently rejected because
+// this node was not the leader. It serves two purposes.
 //
-// A client has several batches on their way. While a node begins to lead, the first may be refused
-// and the next be out of order. It is told the same as the
-// first: some clients take anything else for a sign that the first is lost, and store it twice.
+// A client has several batches in flight. If the node becomes the leader between two of them, the
+// first is rejected and the second is out of sequence. The second must get NOT_LEADER, too: after
+// any other error, some clients assume that the first is lost, and store it twice.
 //
-// Some clients go on sending to a node that leads no more, for minutes. Their batches are passed on
-// from the one that was refused first, so that the leader gets them in order.
+// Some clients keep sending to a former leader for minutes. Their batches are forwarded, beginning
+// with the first rejected one, so that the leader receives them in order.
 #pragma once
 
 #include <algorithm>
@@ -19,87 +20,86 @@
 
 namespace cairn::kafka_rpc {
 
-// Thread-safe. Times are of the monotonic clock.
+// Thread-safe. Times are monotonic.
 class RefusedPartitions {
  public:
-  // So long a client has to find the leader by itself: it asks for the metadata at once.
-  static constexpr int64_t kPassAfterNs = 5'000'000'000;
-  // Batches that were sent before a refusal was read have come by then.
-  static constexpr int64_t kBehindNs = 10'000'000'000;
+  // The time that a client gets to find the leader itself.
+  static constexpr int64_t kForwardAfterNs = 5'000'000'000;
+  // Batches that were in flight at a rejection arrive within this time.
+  static constexpr int64_t kInFlightNs = 10'000'000'000;
 
-  // The batch came to a node that does not lead. True: it is to be passed on.
-  bool PassesOn(GroupId partition, const log::Batch& batch, int64_t now_ns) {
+  // Records a batch for a partition that another node leads. Returns true to forward it, and false
+  // to reject it.
+  bool ShouldForward(GroupId partition, const log::Batch& batch, int64_t now_ns) {
     const base::MutexLock lock(mutex_);
     Refusals* const known = Find(partition);
     if (known == nullptr) return false;
     known->refused = true;
-    const bool counts = batch.producer_id != log::kNoProducerId;
-    const bool goes_on = known->since_ns >= 0 && now_ns - known->last_ns <= kBehindNs &&
-                         known->producer_id == batch.producer_id;
+    const bool is_idempotent = batch.producer_id != log::kNoProducerId;
+    const bool continues = known->since_ns >= 0 && now_ns - known->last_ns <= kInFlightNs &&
+                           known->producer_id == batch.producer_id;
     known->last_ns = now_ns;
-    if (!goes_on) {
+    if (!continues) {
       known->since_ns = now_ns;
       known->producer_id = batch.producer_id;
       known->first_sequence = batch.base_sequence;
-      known->passes = false;
+      known->forwards = false;
       return false;
     }
     known->first_sequence = std::min(known->first_sequence, batch.base_sequence);
-    const bool is_first = !counts || batch.base_sequence == known->first_sequence;
-    if (now_ns - known->since_ns >= kPassAfterNs && is_first) known->passes = true;
-    return known->passes;
+    const bool is_first = !is_idempotent || batch.base_sequence == known->first_sequence;
+    if (now_ns - known->since_ns >= kForwardAfterNs && is_first) known->forwards = true;
+    return known->forwards;
   }
-  // A batch that was taken, or passed on, was refused because nobody leads any more: the client
-  // tries again from the beginning.
-  void StopPassing(GroupId partition, int64_t now_ns) {
+  // Records a retriable failure of an accepted or forwarded batch. The client will resend from its
+  // oldest batch.
+  void StopForwarding(GroupId partition, int64_t now_ns) {
     const base::MutexLock lock(mutex_);
     Refusals* const known = Find(partition);
     if (known == nullptr) return;
-    *known = {.since_ns = now_ns,
-              .last_ns = now_ns,
-              .on_their_way = known->on_their_way,
-              .refused = true};
+    *known = {
+        .since_ns = now_ns, .last_ns = now_ns, .in_flight = known->in_flight, .refused = true};
   }
-  // A batch goes to another node, and its answer has come. A leader that is silent holds up its
-  // batches, while those behind them reach the next leader.
-  void BeginPassing(GroupId partition) {
+  // These enclose each forwarded batch. An unresponsive leader may hold a batch while later ones
+  // reach its successor.
+  void BeginForward(GroupId partition) {
     const base::MutexLock lock(mutex_);
-    if (Refusals* const known = Find(partition)) ++known->on_their_way;
+    if (Refusals* const known = Find(partition)) ++known->in_flight;
   }
-  void EndPassing(GroupId partition) {
+  void EndForward(GroupId partition) {
     const base::MutexLock lock(mutex_);
     const auto known = partitions_.find(partition);
-    if (known == partitions_.end() || known->second.on_their_way == 0) return;
-    // Batches that the leader has stored leave no trace, as on a connection to the leader.
-    if (--known->second.on_their_way == 0 && !known->second.refused) partitions_.erase(known);
+    if (known == partitions_.end() || known->second.in_flight == 0) return;
+    // Without a rejection, there is nothing to remember.
+    if (--known->second.in_flight == 0 && !known->second.refused) partitions_.erase(known);
   }
-  // Whether a batch with a gap before it may be one of those that were sent behind a refused one,
-  // or behind one that has no answer yet.
-  bool IsBehindRefused(GroupId partition, int64_t now_ns) const {
+  // True if a sequence gap may be due to an earlier batch that was rejected, or is still being
+  // forwarded.
+  bool FollowsRefused(GroupId partition, int64_t now_ns) const {
     const base::MutexLock lock(mutex_);
     const auto known = partitions_.find(partition);
     if (known == partitions_.end()) return false;
     const Refusals& refusals = known->second;
-    return refusals.on_their_way > 0 ||
-           (refusals.since_ns >= 0 && now_ns - refusals.last_ns <= kBehindNs);
+    return refusals.in_flight > 0 ||
+           (refusals.since_ns >= 0 && now_ns - refusals.last_ns <= kInFlightNs);
   }
 
  private:
-  // A client could make one connection keep every partition of the cluster.
+  // Otherwise one connection could hold an entry for every partition of the cluster.
   static constexpr size_t kMaxRefused = 1'000;
 
-  // Of batches that came while another node led.
+  // The batches of one partition that arrived while another node was the leader.
   struct Refusals {
-    int64_t since_ns = -1;  // the first of them; -1: there were none
+    int64_t since_ns = -1;  // the first rejection, or -1
     int64_t last_ns = 0;
     int64_t producer_id = log::kNoProducerId;
     int32_t first_sequence = 0;
-    bool passes = false;
-    size_t on_their_way = 0;  // batches at other nodes
+    bool forwards = false;
+    size_t in_flight = 0;  // forwarded batches without a result
     bool refused = false;
   };
 
-  // Null: there are too many.
+  // Finds or adds the partition's entry. Returns null at the limit.
   Refusals* Find(GroupId partition) CAIRN_REQUIRES(mutex_) {
     const auto known = partitions_.find(partition);
     if (known != partitions_.end()) return &known->second;

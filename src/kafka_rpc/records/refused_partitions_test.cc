@@ -17,47 +17,47 @@ log::Batch BatchOf(int64_t producer, int32_t sequence) {
 
 TEST(RefusedPartitionsTest, AClientHasTimeToFindTheLeader) {
   RefusedPartitions refused;
-  for (int64_t at = 0; at < RefusedPartitions::kPassAfterNs; at += kSecond / 10) {
-    EXPECT_FALSE(refused.PassesOn(kPartition, BatchOf(1, 0), at));
+  for (int64_t at = 0; at < RefusedPartitions::kForwardAfterNs; at += kSecond / 10) {
+    EXPECT_FALSE(refused.ShouldForward(kPartition, BatchOf(1, 0), at));
   }
-  EXPECT_TRUE(refused.PassesOn(kPartition, BatchOf(1, 0), RefusedPartitions::kPassAfterNs));
+  EXPECT_TRUE(refused.ShouldForward(kPartition, BatchOf(1, 0), RefusedPartitions::kForwardAfterNs));
 }
 
 // The leader must get the batches in order: from the first that was refused.
-TEST(RefusedPartitionsTest, BatchesArePassedOnFromTheFirst) {
+TEST(RefusedPartitionsTest, ForwardsFromTheFirstRejectedBatch) {
   RefusedPartitions refused;
-  EXPECT_FALSE(refused.PassesOn(kPartition, BatchOf(1, 10), 0));
-  EXPECT_FALSE(refused.PassesOn(kPartition, BatchOf(1, 20), 1));
-  EXPECT_FALSE(refused.PassesOn(kPartition, BatchOf(1, 20), 6 * kSecond));
-  EXPECT_TRUE(refused.PassesOn(kPartition, BatchOf(1, 10), 6 * kSecond + 1));
-  EXPECT_TRUE(refused.PassesOn(kPartition, BatchOf(1, 20), 6 * kSecond + 2));
-  refused.StopPassing(kPartition, 6 * kSecond + 3);
-  EXPECT_FALSE(refused.PassesOn(kPartition, BatchOf(1, 30), 6 * kSecond + 3));
+  EXPECT_FALSE(refused.ShouldForward(kPartition, BatchOf(1, 10), 0));
+  EXPECT_FALSE(refused.ShouldForward(kPartition, BatchOf(1, 20), 1));
+  EXPECT_FALSE(refused.ShouldForward(kPartition, BatchOf(1, 20), 6 * kSecond));
+  EXPECT_TRUE(refused.ShouldForward(kPartition, BatchOf(1, 10), 6 * kSecond + 1));
+  EXPECT_TRUE(refused.ShouldForward(kPartition, BatchOf(1, 20), 6 * kSecond + 2));
+  refused.StopForwarding(kPartition, 6 * kSecond + 3);
+  EXPECT_FALSE(refused.ShouldForward(kPartition, BatchOf(1, 30), 6 * kSecond + 3));
 }
 
-TEST(RefusedPartitionsTest, AnotherProducerBeginsAnew) {
+TEST(RefusedPartitionsTest, AnotherProducerRestartsTheDelay) {
   RefusedPartitions refused;
-  EXPECT_FALSE(refused.PassesOn(kPartition, BatchOf(1, 0), 0));
-  EXPECT_FALSE(refused.PassesOn(kPartition, BatchOf(2, 0), 6 * kSecond));
-  EXPECT_TRUE(refused.PassesOn(kPartition, BatchOf(2, 0), 12 * kSecond));
+  EXPECT_FALSE(refused.ShouldForward(kPartition, BatchOf(1, 0), 0));
+  EXPECT_FALSE(refused.ShouldForward(kPartition, BatchOf(2, 0), 6 * kSecond));
+  EXPECT_TRUE(refused.ShouldForward(kPartition, BatchOf(2, 0), 12 * kSecond));
 }
 
-TEST(RefusedPartitionsTest, KnowsForAWhileWhichBatchesWereSentBehindARefusedOne) {
+TEST(RefusedPartitionsTest, RemembersARejectionWhileBatchesMayBeInFlight) {
   RefusedPartitions refused;
-  EXPECT_FALSE(refused.IsBehindRefused(kPartition, 0));
-  refused.PassesOn(kPartition, BatchOf(1, 0), 0);
-  EXPECT_TRUE(refused.IsBehindRefused(kPartition, kSecond));
-  EXPECT_FALSE(refused.IsBehindRefused(kPartition, 11 * kSecond));
+  EXPECT_FALSE(refused.FollowsRefused(kPartition, 0));
+  refused.ShouldForward(kPartition, BatchOf(1, 0), 0);
+  EXPECT_TRUE(refused.FollowsRefused(kPartition, kSecond));
+  EXPECT_FALSE(refused.FollowsRefused(kPartition, 11 * kSecond));
 }
 
-TEST(RefusedPartitionsTest, KnowsWhichBatchesWereSentBehindOneThatASilentLeaderHas) {
+TEST(RefusedPartitionsTest, RemembersABatchAtAnUnresponsiveLeader) {
   RefusedPartitions refused;
-  refused.BeginPassing(kPartition);  // to the old leader
-  refused.BeginPassing(kPartition);  // to the new one, which misses the first
-  refused.EndPassing(kPartition);
-  EXPECT_TRUE(refused.IsBehindRefused(kPartition, 0));
-  refused.EndPassing(kPartition);
-  EXPECT_FALSE(refused.IsBehindRefused(kPartition, 0));
+  refused.BeginForward(kPartition);  // to the old leader
+  refused.BeginForward(kPartition);  // to the new one, which misses the first
+  refused.EndForward(kPartition);
+  EXPECT_TRUE(refused.FollowsRefused(kPartition, 0));
+  refused.EndForward(kPartition);
+  EXPECT_FALSE(refused.FollowsRefused(kPartition, 0));
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
-// The partitions that a request names, as far as the client may use them and this node serves them.
+// Resolves the partitions in a request, and checks the client's permission and this node's
+// leadership.
 #pragma once
 
 #include <cstdint>
@@ -19,16 +20,16 @@ namespace cairn::kafka_rpc {
 struct Target {
   kafka::ErrorCode error = kafka::ErrorCode::kNone;
   std::shared_ptr<broker::Partition>
-      partition;  // null with an error of the topic; shared by readers
+      partition;  // null if not found or not permitted; shared by readers
   GroupId group;
   bool append_time = false;  // the topic has LogAppendTime
   cluster::GroupLeadership leads;
   // These are set by RackReads.
   enum class Reads : uint8_t { kAsFound, kAsFollower, kThroughLeader };
   Reads reads = Reads::kAsFound;
-  NodeId read_replica = {};  // the client is to read there; 0: here
+  NodeId read_replica = {};  // the preferred read replica; 0: this node
 
-  // Who leads now, for the answer to a client that came to the wrong node.
+  // The current leader, for a NOT_LEADER response.
   kafka::Tagged<kafka::CurrentLeader> CurrentLeader() const;
 };
 
@@ -41,10 +42,10 @@ broker::Isolation IsolationOf(const Request& request) {
   return broker::Isolation::kUncommitted;
 }
 
-// Looks at the partitions of one topic after the other, and asks for the right once for each.
+// Resolves partitions topic by topic, and checks the permission once for each topic.
 class TargetFinder {
  public:
-  // Both outlive it. The right is that for the call's operation.
+  // Both outlive the finder. It checks the permission of the call's operation.
   TargetFinder(const Services& services, const Call& call,
                broker::Isolation isolation = broker::Isolation::kUncommitted)
       : services_(services), call_(call), isolation_(isolation) {}
@@ -55,9 +56,9 @@ class TargetFinder {
     name_ = name;
     refusal_ = kafka::ErrorCode::kNone;
   }
-  // For a topic that the request names by its id. `name` was found for the id; "": none was.
+  // For a topic that the request names by its ID. `name` is empty if the ID is unknown.
   void SetTopic(std::string_view name, const base::Uuid& id);
-  // `epoch` is the leader's as the client knows it; -1 when it does not say.
+  // `epoch` is the leader epoch that the client sent, or -1.
   Target Find(int32_t partition, int32_t epoch = kafka::kNoEpoch) const;
 
  private:
@@ -70,8 +71,8 @@ class TargetFinder {
   kafka::ErrorCode refusal_ = kafka::ErrorCode::kTopicNotPermitted;
 };
 
-// Whether this node leads the partition and serves it, and the client's epoch is the leader's. For
-// clients of a gateway, which know no epochs: whether some node leads. kNone: yes.
+// Returns kNone if this node serves the partition as its leader, and the client's epoch matches.
+// Gateway clients have no epochs, and need only some node to be the leader.
 kafka::ErrorCode CheckLeads(const Services& services, const cluster::GroupLeadership& leads,
                             int32_t epoch);
 

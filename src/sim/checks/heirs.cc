@@ -290,7 +290,7 @@ class Restoration {
       if (!altered || !altered->ok()) return Find(one, "its retention cannot be changed");
     }
     inherited_ms_ = world_.clock.WallMs();
-    world_.fabric.RunFor(archive::ChainRetention::kLookForHeirMs / 1000 * kSecond);
+    world_.fabric.RunFor(archive::ChainRetention::kHeirCheckMs / 1000 * kSecond);
     AwaitRetention(old_cluster);
     for (const RestoredPartition& one : partitions_) {
       if (!world_.failed()) ExamineOldest(one);
@@ -324,7 +324,7 @@ class Restoration {
   size_t ObjectsOf(const base::Uuid& cluster) const {
     const std::string folder = cluster.ToString();
     return static_cast<size_t>(std::ranges::count_if(world_.store.Objects(), [&](const auto& one) {
-      return one.first.starts_with(folder) && !archive::ParseStartNote(one.first);
+      return one.first.starts_with(folder) && !archive::ParseStartMarker(one.first);
     }));
   }
 
