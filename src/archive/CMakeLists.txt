@@ -3,5 +3,5 @@ cairn_layer(archive
           sole_writer.cc store_check.cc store_url.cc chain_verifier.cc store_gate.cc store_meter.cc time_search.cc topic_list.cc tree_owner.cc
   DEPENDS cairn::s3 cairn::telemetry cairn::log cairn::env cairn::base cairn::json)
 cairn_test(archive
-  SOURCES archived_entries_test.cc archiver_test.cc base_writer_test.cc chain_reader_test.cc chain_retention_test.cc listed_chain_test.cc object_test.cc sole_writer_test.cc store_check_test.cc store_url_test.cc chain_verifier_test.cc store_gate_test.cc store_meter_test.cc topic_list_test.cc tree_owner_test.cc
+  SOURCES archived_entries_test.cc archiver_test.cc base_writer_test.cc chain_reader_test.cc chain_retention_test.cc listed_chain_test.cc long_chain_test.cc object_test.cc sole_writer_test.cc store_check_test.cc store_url_test.cc chain_verifier_test.cc store_gate_test.cc store_meter_test.cc topic_list_test.cc tree_owner_test.cc
   DEPENDS cairn::env_testing)

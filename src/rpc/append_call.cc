@@ -16,6 +16,7 @@ class DeferredAppend final : public DrainableStream {
   DeferredAppend(StreamRegistry& streams, absl::AnyInvocable<void(absl::Status)> resume)
       : streams_(streams), resume_(std::move(resume)) {}
 
+  void Recheck() override {}
   void Drain() override {
     Resume(base::MakeError(absl::StatusCode::kUnavailable, "the broker is shutting down",
                            base::reason::kShuttingDown));

@@ -45,11 +45,11 @@ def _uvarint(value: int) -> bytes:
     return bytes([value]) if value < 128 else bytes([value & 127 | 128]) + _uvarint(value >> 7)
 
 
-def batch_of(value: bytes, producer: int = -1) -> bytes:
+def batch_of(value: bytes, producer: int = -1, timestamp_ms: int = -1) -> bytes:
     """With a `producer`, it is the first batch of that producer."""
     first = min(producer, 0)
     record = b"\0\0\0\1" + _uvarint(2 * len(value)) + value + b"\0"
-    checked = struct.pack(">hiqqqhii", 0, 0, -1, -1, producer, first, first, 1) + _uvarint(2 * len(record)) + record
+    checked = struct.pack(">hiqqqhii", 0, 0, timestamp_ms, timestamp_ms, producer, first, first, 1) + _uvarint(2 * len(record)) + record
     return bytes(8) + sized(struct.pack(">ibI", -1, 2, crc32c(checked)) + checked)
 
 
