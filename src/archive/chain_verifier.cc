@@ -10,9 +10,9 @@ void ChainVerifier::Find(const std::string& name, std::string_view what) {
   findings_.push_back(base::StrCat(name, ": ", what));
 }
 
-void ChainVerifier::TakeStart(const StartNote& note) {
-  Offset& start = starts_[note.chain_folder];
-  start = std::max(start, note.start);
+void ChainVerifier::TakeStart(const StartMarker& marker) {
+  Offset& start = starts_[marker.chain_folder];
+  start = std::max(start, marker.start);
 }
 
 std::optional<Offset> ChainVerifier::LatestStart(const std::string& chain_folder) const {
@@ -37,8 +37,11 @@ void ChainVerifier::Take(const env::ObjectInfo& object, const absl::StatusOr<Obj
   }
   VerifiedChain& chain = chains_.back();
   const bool continues = !unread_ && *first == end_.offset;
-  // Behind an object that cannot be read the next one may begin anywhere.
-  if (unread_) {
+  // An unfinished deletion leaves gaps before the start marker.
+  const bool follows_expired =
+      *first > end_.offset && *first <= LatestStart(place->folder).value_or(Offset());
+  // The end of an unreadable object is unknown.
+  if (unread_ || follows_expired) {
     end_.offset = *first;
   } else if (*first > end_.offset) {
     Find(object.name, base::StrCat("records from offset ", end_.offset.value(), " on are missing"));

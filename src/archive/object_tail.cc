@@ -1,5 +1,6 @@
 #include "archive/object_tail.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -55,7 +56,7 @@ absl::StatusOr<PartSizes> DecodeTrailer(std::string_view trailer, uint64_t objec
 log::StoreHeader StoreHeaderOf(const ObjectSummary& summary) {
   return {.topic_id = summary.chain.topic_id,
           .partition = summary.chain.partition,
-          .generation = 0,  // no life of a log on a disk has it
+          .generation = 0,  // never used by a local log
           .base_offset = summary.first_offset,
           .base_index = summary.first_index,
           .base_term = {},
@@ -68,7 +69,7 @@ std::string EncodeTail(const ObjectTail& tail) {
   uint32_t entries = 0;
   for (const log::IndexEntry& entry : tail.index) {
     std::array<char, log::kIndexEntryBytes> bytes;
-    // One that does not fit is left out: readers then begin further ahead.
+    // An entry that cannot be encoded is omitted, and readers begin at the previous one.
     if (log::EncodeIndexEntry(entry, entries, store, bytes.data())) {
       out.append(bytes.data(), bytes.size());
       ++entries;
@@ -124,6 +125,14 @@ absl::StatusOr<ObjectTail> DecodeTail(std::string_view bytes, uint64_t object_by
     return absl::DataLossError("the object's index ends within an entry");
   }
   return tail;
+}
+
+absl::StatusOr<ObjectTail> DecodeTailIn(std::string_view suffix, uint64_t object_bytes) {
+  const auto last = [suffix](size_t bytes) {
+    return suffix.substr(suffix.size() - std::min(bytes, suffix.size()));
+  };
+  CAIRN_ASSIGN_OR_RETURN(const uint64_t tail_bytes, TailBytes(last(kTrailerBytes), object_bytes));
+  return DecodeTail(last(tail_bytes), object_bytes);
 }
 
 }  // namespace cairn::archive

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,12 +19,8 @@
 
 namespace cairn::archive {
 
-// How many deleted topics are remembered for restores; those with the highest numbers stay. The
-// limit bounds the list, which is written anew with each change.
-inline constexpr size_t kMaxDeletedTopics = 1'000;
-
 struct ArchivedTopic {
-  uint64_t number = 0;  // behind the tilde of its folder
+  uint64_t number = 0;  // after the tilde of its folder
   std::string name;
   base::Uuid id;
   int32_t partition_count = 0;
@@ -45,6 +42,7 @@ struct ArchivedTopic {
 };
 
 struct TopicList {
+  // A topic with a lower number that is not in the list has been deleted.
   uint64_t next_number = 1;
   std::vector<ArchivedTopic> topics;  // by number
 
@@ -52,14 +50,15 @@ struct TopicList {
   // none.
   const ArchivedTopic* Find(std::string_view name) const;
 
-  // Takes over the present state of topics. A topic without a number keeps the number of its id, or
-  // gets the next number. With kAll, the topics that are not given are marked as deleted.
+  // Updates the list with the current topics. A topic without a number keeps its listed number, or
+  // gets the next one. With kAll, all other topics are marked as deleted.
   enum class Given : uint8_t { kSome, kAll };
   void Update(std::vector<ArchivedTopic> now, Given given, int64_t now_ms);
 
   // The first topic that was deleted before `time_ms`, and whose records no other topic needs;
-  // nullptr when there is none. The list belongs to `cluster`.
-  const ArchivedTopic* FindDeletedBefore(int64_t time_ms, const base::Uuid& cluster) const;
+  // nullptr when there is none. The list belongs to `cluster`. Skips the topics in `except`.
+  const ArchivedTopic* FindDeletedBefore(int64_t time_ms, const base::Uuid& cluster,
+                                         const std::set<base::Uuid>& except = {}) const;
 
   bool operator==(const TopicList&) const = default;
 };
@@ -69,17 +68,17 @@ std::string EncodeTopicList(const TopicList& list, int64_t now_ms);
 // format.
 absl::StatusOr<TopicList> DecodeTopicList(std::string_view json);
 
-// The last list that a store has of a cluster, and its number there; 0: there is none. `done` runs
-// on the store's executor; `store` outlives that. Errors: of the store; as DecodeTopicList, with
-// the object's name.
+// A cluster's newest list and its number, which is 0 if there is none. `done` runs on the store's
+// executor. Errors: those of the store and of DecodeTopicList, with the object's name.
 struct StoredTopicList {
   uint64_t number = 0;
   TopicList list;
+  int64_t written_ms = 0;  // set by FindTopicList
 };
 using TopicListDone = absl::AnyInvocable<void(absl::StatusOr<StoredTopicList>)>;
 void FindTopicList(env::ObjectStore& store, const base::Uuid& cluster, TopicListDone done);
 
-// Writes `next` behind the last list. Errors: ALREADY_EXISTS when another writer was first; of the
+// Writes `next` after the last list. Errors: ALREADY_EXISTS when another writer was first; of the
 // store.
 void PutTopicList(env::ObjectStore& store, const base::Uuid& cluster, const StoredTopicList& next,
                   int64_t now_ms, env::ObjectStore::Done<env::PutResult> done);

@@ -24,7 +24,7 @@ ArchivedTopic TopicOf(const std::string& name, uint64_t id) {
           .created_ms = 7};
 }
 
-TEST(TopicListTest, ComesBackAsItWas) {
+TEST(TopicListTest, RoundTrips) {
   TopicList list;
   list.Update({TopicOf("orders", 1), TopicOf("logs", 2)}, Given::kAll, 98);
   list.Update({TopicOf("logs", 2)}, Given::kAll, 99);
@@ -33,7 +33,7 @@ TEST(TopicListTest, ComesBackAsItWas) {
   EXPECT_EQ(*decoded, list);
 }
 
-TEST(TopicListTest, ATopicMadeAnewIsAnotherOne) {
+TEST(TopicListTest, ARecreatedTopicGetsANewEntry) {
   TopicList list;
   list.Update({TopicOf("orders", 1)}, Given::kSome, 97);
   list.Update({TopicOf("orders", 1)}, Given::kSome, 98);
@@ -46,16 +46,16 @@ TEST(TopicListTest, ATopicMadeAnewIsAnotherOne) {
   EXPECT_EQ(list.Find("order"), nullptr);
 }
 
-TEST(TopicListTest, RemembersSoManyDeletedTopicsAndUsesNoNumberTwice) {
+TEST(TopicListTest, KeepsAllDeletedTopicsAndUsesNoNumberTwice) {
   TopicList list;
   std::vector<ArchivedTopic> topics;
-  for (uint64_t i = 1; i <= kMaxDeletedTopics + 2; ++i) topics.push_back(TopicOf("t", i));
+  for (uint64_t i = 1; i <= 1'500; ++i) topics.push_back(TopicOf("t", i));
   list.Update(topics, Given::kAll, 98);
   list.Update({}, Given::kAll, 99);
-  EXPECT_EQ(list.topics.size(), kMaxDeletedTopics);
-  EXPECT_EQ(list.topics.front().number, 3);
+  EXPECT_EQ(list.topics.size(), 1'500);
+  EXPECT_EQ(list.topics.front().number, 1);
   list.Update({TopicOf("new", 5'000)}, Given::kSome, 100);
-  EXPECT_EQ(list.Find("new")->number, kMaxDeletedTopics + 3);
+  EXPECT_EQ(list.Find("new")->number, 1'501);
 }
 
 TEST(TopicListTest, ADeletedTopicStaysWhileARestoredOneNeedsIt) {

@@ -29,6 +29,7 @@
 #include "cluster/archive/archive_status.h"
 #include "cluster/archive/disk_trimmer.h"
 #include "cluster/archive/topic_list_writer.h"
+#include "cluster/archive/topic_registrar.h"
 #include "cluster/node/events.h"
 #include "env/clock.h"
 #include "env/executor.h"
@@ -73,7 +74,7 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   bool IsReady() const { return checked_ && totals_.usable.ok(); }
   // Finds the led partitions and their committed records, which Report and Flush otherwise know as
   // of a second ago. Requires IsReady. `done` does not run after Stop.
-  void Look(absl::AnyInvocable<void()> done);
+  void Refresh(absl::AnyInvocable<void()> done);
   // Reports on each partition that this node leads.
   ArchiveReport Report() const;
   // Archives all committed records without the usual delay.
@@ -98,11 +99,12 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   };
   struct Work {
     std::weak_ptr<const broker::HostedReplica> hosted;
+    base::Uuid topic_id;
     std::shared_ptr<archive::Archiver> archiver;
     std::shared_ptr<archive::ChainRetention> retention;  // shared with requests to the store
     std::shared_ptr<archive::BaseWriter> bases;          // likewise
 
-    archive::ChainRetention::Behind BehindOldest() const;
+    archive::ChainRetention::LogExtent Extent() const;
     ArchivedRange Range() const;
     void Stop() const {
       archiver->Stop();
@@ -124,7 +126,7 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   // True if the metadata names this store as the cluster's archive. Otherwise it proposes the name.
   bool IsNamed();
   void SetUsable(absl::Status usable);
-  void TakeLook(const std::vector<Led>& led);
+  void OnRefreshed(const std::vector<Led>& led);
   Work MakeWork(const std::shared_ptr<const broker::HostedReplica>& hosted) const;
   void WriteDue();
   void RemoveDue();
@@ -153,6 +155,7 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   ArchiveStatus totals_;
   // Shared with running requests to the store.
   std::shared_ptr<TopicListWriter> topics_;
+  std::shared_ptr<TopicRegistrar> registrar_;
   std::shared_ptr<DiskTrimmer> trimmer_;
   const std::shared_ptr<ArchiveReads> reads_;  // shared with the node
 
