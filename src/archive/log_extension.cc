@@ -51,4 +51,11 @@ absl::StatusOr<bool> ExtendLog(log::Log& log, const ArchivedEntries& object) {
   return true;
 }
 
+absl::Status RestartLog(log::Log& log, const ArchivedEntries& object) {
+  const log::EntryHeader& first = object.entries.front().header;
+  CAIRN_RETURN_IF_ERROR(
+      log.Reset({.offset = first.base_offset, .index = first.index, .term = object.term_before}));
+  return ExtendLog(log, object).status();
+}
+
 }  // namespace cairn::archive

@@ -16,4 +16,8 @@ bool IsAhead(const ChainEnd& end, Term last_term, Index last_index);
 // the object belongs to another log.
 absl::StatusOr<bool> ExtendLog(log::Log& log, const ArchivedEntries& object);
 
+// Discards the log, and starts it with the entries of `object`. The caller has proof that the
+// records before the object are deleted. Otherwise as ExtendLog.
+absl::Status RestartLog(log::Log& log, const ArchivedEntries& object);
+
 }  // namespace cairn::archive

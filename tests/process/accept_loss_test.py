@@ -145,6 +145,44 @@ class OnlineTest(LossTest):
         moved.rename(chain)
         self.expect_archive(OLD + ARCHIVED + NEW)
 
+    def archive_two_objects(self):
+        """Returns the objects of all records before ARCHIVED."""
+        self.leave_survivor_behind("t")
+        self.put(LOST)
+        self.cluster.run_until_ok("archive", "flush", "t")
+        older = set(self.archive.glob("*/topics/t~*/0/*"))
+        self.put(ARCHIVED)
+        self.cluster.run_until_ok("archive", "flush", "t")
+        return older
+
+    def trim_archive(self, objects, note):
+        """As retention does."""
+        for path in objects:
+            path.unlink()
+        starts = wait_until(lambda: next(self.archive.glob("*/starts/t~*/0"), None), "the chain has a start marker")
+        (starts / f"{len(OLD + LOST):020}").write_text(note)
+
+    def test_an_archive_that_begins_after_the_surviving_log_is_loaded(self):
+        self.start()
+        self.grow("t")
+        self.trim_archive(self.archive_two_objects(), "")
+        self.lose()
+        self.accept("--dry-run", saying="node 3 and the archive; any records from offset 30 on")
+        self.accept()
+        self.put(NEW)
+        self.assertEqual(self.read(), ARCHIVED + NEW)
+        self.expect_archive(ARCHIVED + NEW)
+
+    def test_the_dry_run_names_records_that_only_a_base_has(self):
+        self.start()
+        self.grow("t")
+        older = self.archive_two_objects()
+        self.cluster.run("topic", "alter", "t", "--cleanup-policy", "compact")
+        self.trim_archive(older, "base\n")
+        self.lose()
+        self.accept("--dry-run", "--without-archive", saying="would continue from the log of node 3;")
+        self.cluster.fails("cluster", "accept-loss", "t", "--without", "4,5", "--yes", saying="compacted copy .* offset 20; save them first")
+
     def test_offsets_stay_contiguous_on_request(self):
         self.start(archives=False)
         self.grow("t")

@@ -64,6 +64,12 @@ void ArchiveReads::FindLastObject(const std::string& folder, Offset hint,
   });
 }
 
+void ArchiveReads::FindStart(const std::string& folder, archive::StartDone done) {
+  ReadLater(std::move(done), [folder](env::ObjectStore& store, auto then) {
+    archive::FindStart(store, folder, std::move(then));
+  });
+}
+
 void ArchiveReads::SetTrouble(std::string words) {
   const base::MutexLock lock(mutex_);
   trouble_ = std::move(words);

@@ -16,6 +16,7 @@
 #include "archive/block_cache.h"
 #include "archive/chain_end.h"
 #include "archive/chain_reader.h"
+#include "archive/chain_start.h"
 #include "base/mutex.h"
 #include "base/types.h"
 #include "env/clock.h"
@@ -53,6 +54,9 @@ class ArchiveReads : public std::enable_shared_from_this<ArchiveReads> {
 
   // The same for archive::FindLastObject.
   void FindLastObject(const std::string& folder, Offset hint, archive::LastObjectDone done);
+
+  // The same for archive::FindStart.
+  void FindStart(const std::string& folder, archive::StartDone done);
 
   // Sets the archive's problem for `cairn cluster why`; "" means none.
   void SetTrouble(std::string words);

@@ -217,17 +217,19 @@ void LossAcceptance::CompareArchive(const SharedRound& round, size_t first) {
     if (!decision.continues()) continue;
     decision.archive_error = round->store_failure;
     if (!decision.continues()) continue;
-    archive_.FindEnd(
+    archive_.FindRange(
         decision.end.group, decision.end.end_offset,
-        compared.Part([round, &decision](bool /*unused*/,
-                                         const absl::StatusOr<archive::ChainEnd>& chain) {
-          if (!chain.ok()) {
-            decision.archive_error = std::string(chain.status().message());
-            if (!absl::IsDataLoss(chain.status())) round->store_failure = decision.archive_error;
-          } else if (archive::IsAhead(*chain, decision.end.last.term, decision.end.last.index)) {
-            decision.archived_end = chain->offset;
-          }
-        }));
+        compared.Part(
+            [round, &decision](bool /*unused*/, const absl::StatusOr<LossArchive::Range>& chain) {
+              if (!chain.ok()) {
+                decision.archive_error = std::string(chain.status().message());
+                if (!absl::IsDataLoss(chain.status()) && !absl::IsOutOfRange(chain.status()))
+                  round->store_failure = decision.archive_error;
+              } else if (archive::IsAhead(chain->end, decision.end.last.term,
+                                          decision.end.last.index)) {
+                decision.archived_end = chain->end.offset;
+              }
+            }));
   }
 }
 

@@ -1,5 +1,8 @@
 #include "cluster/loss/loss_archive.h"
 
+#include <algorithm>
+
+#include "base/strings.h"
 #include "cluster/archive/archive_folder.h"
 #include "cluster/archive/archive_reads.h"
 
@@ -21,35 +24,47 @@ absl::StatusOr<std::pair<std::shared_ptr<ArchiveReads>, std::string>> LossArchiv
                                                        .group = group}));
 }
 
-void LossArchive::FindEnd(GroupId group, Offset hint,
-                          absl::AnyInvocable<void(absl::StatusOr<archive::ChainEnd>)> done) const {
+void LossArchive::FindRange(GroupId group, Offset log_end, RangeDone done) const {
   // The operator's request must not time out first.
   constexpr int64_t kTimeoutNs = 10'000'000'000;
   const auto chain = Locate(group);
-  if (absl::IsNotFound(chain.status()))
-    return core_.scope.Bind(std::move(done))(archive::ChainEnd());
+  if (absl::IsNotFound(chain.status())) return core_.scope.Bind(std::move(done))(Range());
   if (!chain.ok()) return core_.scope.Bind(std::move(done))(chain.status());
-  const auto once = [pending = std::make_shared<decltype(done)>(std::move(done))](
-                        absl::StatusOr<archive::ChainEnd> end) {
-    if (*pending) std::exchange(*pending, nullptr)(std::move(end));
-  };
+  const auto once =
+      [pending = std::make_shared<RangeDone>(std::move(done))](absl::StatusOr<Range> range) {
+        if (*pending) std::exchange(*pending, nullptr)(std::move(range));
+      };
   core_.scope.After(kTimeoutNs, [once] {
     once(absl::DeadlineExceededError("the object store does not respond"));
   });
-  chain->first->FindLastObject(
-      chain->second, hint,
-      core_.scope.Bind([once](const absl::StatusOr<std::optional<archive::LastObject>>& last) {
-        if (!last.ok()) return once(last.status());
-        once(*last ? (*last)->tail.summary.end : archive::ChainEnd());
-      }));
+  const bool may_have_base =
+      broker::MayLackRecords(core_.metadata()->metadata.FindTopic(TopicOf(group))->settings);
+  const auto on_last = [=, this](const absl::StatusOr<std::optional<archive::LastObject>>& last) {
+    if (!last.ok()) return once(last.status());
+    if (!*last) return once(Range());
+    const archive::ChainEnd end = (*last)->tail.summary.end;
+    const auto on_note = [=](const absl::StatusOr<std::optional<Offset>>& noted) {
+      if (!noted.ok()) return once(noted.status());
+      const Offset start = noted->value_or(Offset());
+      if (!may_have_base) return once(Range{std::max(start, end.log_start), end});
+      // The marker of a base does not prove that the log's own records are obsolete.
+      if (start <= std::max(log_end, end.log_start)) return once(Range{end.log_start, end});
+      once(absl::OutOfRangeError(
+          base::StrCat("it has only a compacted copy of the records before offset ", start.value(),
+                       "; save them first with `cairn restore --copy --as`")));
+    };
+    chain->first->FindStart(chain->second, core_.scope.Bind(on_note));
+  };
+  chain->first->FindLastObject(chain->second, log_end, core_.scope.Bind(on_last));
 }
 
 void LossArchive::ReadObject(GroupId group, Offset offset, archive::EntriesDone done) const {
   const auto chain = Locate(group);
   if (!chain.ok()) return core_.scope.Bind(std::move(done))(chain.status());
-  chain->first->ReadEntries(chain->second,
-                            {.offset = offset, .from = Index(), .limit = Index(UINT64_MAX)},
-                            core_.scope.Bind(std::move(done)));
+  chain->first->ReadEntries(
+      chain->second,
+      {.offset = offset, .from = Index(), .limit = Index(UINT64_MAX), .reads_ahead = true},
+      core_.scope.Bind(std::move(done)));
 }
 
 }  // namespace cairn::cluster

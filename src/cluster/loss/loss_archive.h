@@ -17,12 +17,17 @@ class LossArchive {
  public:
   explicit LossArchive(NodeCore& core) : core_(core) {}
 
-  // The end of the group's chain; an empty chain if there is none, or no archive. Errors: those of
-  // the store; DEADLINE_EXCEEDED after ten seconds; UNAVAILABLE if this node cannot read the
-  // archive.
-  void FindEnd(GroupId group, Offset hint,
-               absl::AnyInvocable<void(absl::StatusOr<archive::ChainEnd>)> done) const;
-  // Reads the whole object that has the offset. Errors: as archive::ReadEntries.
+  struct Range {
+    Offset start;  // retention or a client has deleted the earlier records
+    archive::ChainEnd end;
+  };
+  using RangeDone = absl::AnyInvocable<void(absl::StatusOr<Range>)>;
+
+  // The range of the group's chain; empty if there is none, or no archive. Errors: those of the
+  // store; DEADLINE_EXCEEDED after ten seconds; UNAVAILABLE if this node cannot read the archive;
+  // OUT_OF_RANGE if a base has replaced the records at `log_end`.
+  void FindRange(GroupId group, Offset log_end, RangeDone done) const;
+  // Reads the object that has the offset, and small ones after it. Errors: as archive::ReadEntries.
   void ReadObject(GroupId group, Offset offset, archive::EntriesDone done) const;
 
  private:

@@ -72,14 +72,15 @@ void LossLoader::StartQueued() {
       core_.scope.Post([this, load] { Finish(load, absl::OkStatus()); });
       continue;
     }
-    archive_.FindEnd(
-        load->spec.group, load->log.end_offset,
-        [this, load](const absl::StatusOr<archive::ChainEnd>& end) {
-          if (!end.ok() || !archive::IsAhead(*end, load->log.last.term, load->log.last.index))
-            return Finish(load, end.status());
-          load->archived_end = end->offset;
-          LoadFrom(load, load->log.end_offset);
-        });
+    archive_.FindRange(load->spec.group, load->log.end_offset,
+                       [this, load](const absl::StatusOr<LossArchive::Range>& range) {
+                         if (!range.ok() || !archive::IsAhead(range->end, load->log.last.term,
+                                                              load->log.last.index))
+                           return Finish(load, range.status());
+                         load->start = std::max(range->start, load->spec.deleted_before);
+                         load->archived_end = range->end.offset;
+                         LoadFrom(load, std::max(load->log.end_offset, load->start));
+                       });
   }
 }
 
@@ -88,7 +89,7 @@ void LossLoader::LoadFrom(const SharedLoad& load, Offset offset) {
       load->spec.group, offset,
       [this, load, offset](absl::StatusOr<archive::ArchivedEntries> read) {
         // The objects of deleted records may be gone.
-        if (absl::IsNotFound(read.status()) && load->spec.deleted_before >= load->archived_end)
+        if (absl::IsNotFound(read.status()) && load->start >= load->archived_end)
           return Finish(load, absl::OkStatus());
         if (!read.ok()) return Finish(load, read.status());
         const Offset first = read->entries.front().header.base_offset;
@@ -96,6 +97,10 @@ void LossLoader::LoadFrom(const SharedLoad& load, Offset offset) {
         const auto extend = [load, offset, first, end, object = *std::move(read)](
                                 log::Log& log, const consensus::CoreState&) -> absl::Status {
           CAIRN_ASSIGN_OR_RETURN(const bool continues, archive::ExtendLog(log, object));
+          if (!continues && !load->matched && first != Offset() && first <= load->start) {
+            load->matched = true;
+            return archive::RestartLog(log, object);
+          }
           const bool has_hole =
               load->matched ? !continues || end <= offset : !continues && first == Offset();
           load->matched = continues;

@@ -39,6 +39,7 @@ class LossLoader {
     Open open;
     ReplicaEnd log = {};
     consensus::StableStore::AcceptedLoss mark = {};
+    Offset start = {};  // the earlier records are deleted
     Offset archived_end = {};
     bool matched = false;  // an object has continued the log
   };
