@@ -14,8 +14,7 @@ struct OffsetSpan {
   int64_t first = 0;
   int64_t end = 0;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("first", self.first);
     v("end", self.end);
   }

@@ -9,8 +9,7 @@ struct PoolUser {
   std::string name = {};    // "": all anonymous clients together, or the node itself
   bool privileged = false;  // a super user, who may use the reserve
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("name", self.name);
     v("privileged", self.privileged);
   }

@@ -35,8 +35,7 @@ struct MemberRef {
 
   base::PoolUser sender() const { return user.value_or(base::PoolUser()); }
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("member", self.member);
     v("instance", self.instance);
     v("generation", self.generation);
@@ -55,8 +54,7 @@ struct JoinRequest {
   bool joins_twice = false;         // a new member is given its id, and joins again with it
   bool may_skip_assigning = false;  // as leader, it can be told not to assign again
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("who", self.who);
     v("client_id", self.client_id);
     v("client_host", self.client_host);
@@ -75,8 +73,7 @@ struct JoinAnswer {
     std::string instance;
     std::string metadata;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("id", self.id);
       v("instance", self.instance);
       v("metadata", self.metadata);
@@ -92,8 +89,7 @@ struct JoinAnswer {
   bool skip_assigning = false;
   std::vector<Member> members;  // for the leader
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("generation", self.generation);
     v("protocol_type", self.protocol_type);
@@ -118,8 +114,7 @@ struct SyncAnswer {
   std::string protocol;
   std::string assignment;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("protocol_type", self.protocol_type);
     v("protocol", self.protocol);

@@ -44,10 +44,7 @@ enum class CallKind : uint8_t {
 struct Outcome {
   ErrorCode error = ErrorCode::kNone;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("error", self.error);
-  }
+  static void Fields(auto& self, auto& v) { v("error", self.error); }
 };
 
 // ---- members ----
@@ -58,8 +55,7 @@ struct JoinCall {
   std::string group;
   JoinRequest join;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("join", self.join);
   }
@@ -72,8 +68,7 @@ struct SyncCall {
     std::string member;
     std::string assignment;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("member", self.member);
       v("assignment", self.assignment);
     }
@@ -82,8 +77,7 @@ struct SyncCall {
   MemberRef who;
   std::vector<Share> shares;  // from the leader
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("who", self.who);
     v("shares", self.shares);
@@ -96,8 +90,7 @@ struct HeartbeatCall {
   std::string group;
   MemberRef who;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("who", self.who);
   }
@@ -109,8 +102,7 @@ struct LeaveCall {
   std::string group;
   MemberRef who;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("who", self.who);
   }
@@ -128,8 +120,7 @@ struct CommitCall {
   kafka::Tagged<bool> resets = {};  // by an operator, so it also applies to a share group
   kafka::Tagged<bool> forces = {};  // even if that has workers
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("who", self.who);
     v("offsets", self.offsets);
@@ -145,8 +136,7 @@ struct CommitPendingCall {
   MemberRef who;
   PendingOffsetsRecord record;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("who", self.who);
     v("record", self.record);
@@ -159,8 +149,7 @@ struct EndTransactionCall {
   TransactionEndRecord record;
   kafka::Tagged<base::PoolUser> user = {};  // the owner of the transactional id
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("record", self.record);
     v("user", self.user, kafka::FieldRule().Tag(0));
@@ -172,8 +161,7 @@ struct OffsetsAnswer {
   std::vector<CommittedOffset> offsets;
   kafka::Tagged<std::vector<CommittedOffset>> pending = {};  // in open transactions
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("offsets", self.offsets);
     v("pending", self.pending, kafka::FieldRule().Tag(0));
@@ -186,8 +174,7 @@ struct ReadOffsetsCall {
   std::string group;
   kafka::Tagged<bool> with_finished = {};  // of a share group
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("with_finished", self.with_finished, kafka::FieldRule().Tag(0));
   }
@@ -201,8 +188,7 @@ struct DescribeAnswer {
   GroupRecord group;
   kafka::Tagged<QueueReport> queue = {};  // of a share group
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("state", self.state);
     v("group", self.group);
@@ -214,10 +200,7 @@ struct DescribeCall {
   using Answer = DescribeAnswer;
   std::string group;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("group", self.group);
-  }
+  static void Fields(auto& self, auto& v) { v("group", self.group); }
 };
 
 struct DeleteCall {
@@ -225,10 +208,7 @@ struct DeleteCall {
   using Answer = Outcome;
   std::string group;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("group", self.group);
-  }
+  static void Fields(auto& self, auto& v) { v("group", self.group); }
 };
 
 struct ListedGroup {
@@ -237,8 +217,7 @@ struct ListedGroup {
   std::string protocol_type;
   int32_t members = 0;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("id", self.id);
     v("state", self.state);
     v("protocol_type", self.protocol_type);
@@ -249,8 +228,7 @@ struct ListAnswer {
   ErrorCode error = ErrorCode::kNone;
   std::vector<ListedGroup> groups;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("groups", self.groups);
   }
@@ -260,8 +238,7 @@ struct ListCall {
   static constexpr CallKind kKind = CallKind::kList;
   using Answer = ListAnswer;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& /*self*/, Visitor& /*v*/) {}
+  static void Fields(auto& /*self*/, auto& /*v*/) {}
 };
 
 // ---- positions, which the leader of a partition knows ----
@@ -276,8 +253,7 @@ struct FoundOffset {
   kafka::Tagged<int64_t> readable_end = {};
   kafka::Tagged<base::Uuid> topic_id = {};  // of the log that has answered
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("log_start", self.log_start);
     v("end", self.end);
@@ -291,8 +267,7 @@ struct FoundOffsets {
   ErrorCode error = ErrorCode::kNone;
   std::vector<FoundOffset> found;  // in the order of the call
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("found", self.found);
   }
@@ -304,8 +279,7 @@ struct FindOffsetsCall {
     std::string topic;
     int32_t partition = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("topic", self.topic);
       v("partition", self.partition);
     }
@@ -314,8 +288,7 @@ struct FindOffsetsCall {
   std::vector<Place> places;
   int64_t timestamp_ms = -1;  // -1: only where the logs begin and end
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("places", self.places);
     v("timestamp_ms", self.timestamp_ms);
   }

@@ -32,8 +32,7 @@ struct GroupProtocol {
   std::string name;
   std::string metadata;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("name", self.name);
     v("metadata", self.metadata);
   }
@@ -50,8 +49,7 @@ struct GroupMember {
   std::vector<GroupProtocol> protocols;
   std::string assignment;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("id", self.id);
     v("instance", self.instance);
     v("client_id", self.client_id);
@@ -76,8 +74,7 @@ struct GroupRecord {
   int64_t stored_ms = 0;  // of a group without members: since when it has none
   std::vector<GroupMember> members;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("id", self.id);
     v("generation", self.generation);
     v("protocol_type", self.protocol_type);
@@ -94,8 +91,7 @@ struct OffsetOrigin {
   int32_t mirror_epoch = 0;  // of the topic, at the commit
   bool copied = false;       // by `cairn mirror`
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("mirror_epoch", self.mirror_epoch);
     v("copied", self.copied);
   }
@@ -115,8 +111,7 @@ struct CommittedOffset {
   kafka::Tagged<bool> of_queue = {};
   kafka::Tagged<std::string> finished = {};  // its finished jobs above that, as base::SpansText
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("topic", self.topic);
     v("topic_id", self.topic_id);
     v("partition", self.partition);
@@ -138,8 +133,7 @@ struct OffsetsRecord {
   std::vector<CommittedOffset> offsets;
   kafka::Tagged<std::string> owner = {};  // from here on, the group counts for this user
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("committed_ms", self.committed_ms);
     v("offsets", self.offsets);
@@ -156,8 +150,7 @@ struct GoneRecord {
     std::string topic;
     int32_t partition = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("topic", self.topic);
       v("partition", self.partition);
     }
@@ -167,8 +160,7 @@ struct GoneRecord {
   std::vector<Offset> offsets;
   kafka::Tagged<bool> with_pending = {};  // also those of open transactions
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("offsets", self.offsets);
     v("with_pending", self.with_pending, kafka::FieldRule().Tag(0));
@@ -183,8 +175,7 @@ struct LeadsRecord {
   int32_t node = 0;
   int32_t term = 0;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("node", self.node);
     v("term", self.term);
   }
@@ -196,8 +187,7 @@ struct ClassicMemberState {
   int32_t session_ms = 0;
   std::vector<GroupProtocol> protocols;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("session_ms", self.session_ms);
     v("protocols", self.protocols);
   }
@@ -211,8 +201,7 @@ struct ConsumerRecord {
     base::Uuid id;
     std::vector<int32_t> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("id", self.id);
       v("partitions", self.partitions);
     }
@@ -238,8 +227,7 @@ struct ConsumerRecord {
   kafka::Tagged<std::vector<int32_t>> assignment_epochs = {};
   kafka::Tagged<std::string> rack = {};
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("id", self.id);
     v("instance", self.instance);
@@ -267,8 +255,7 @@ struct ConsumerGoneRecord {
   std::string group;
   std::string id;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("id", self.id);
   }
@@ -286,8 +273,7 @@ struct PendingOffsetsRecord {
   int64_t time_ms = 0;
   std::vector<CommittedOffset> offsets;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("producer", self.producer);
     v("number", self.number);
@@ -308,8 +294,7 @@ struct TransactionEndRecord {
   bool commit = false;
   int64_t time_ms = 0;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("producer", self.producer);
     v("number", self.number);

@@ -8,8 +8,7 @@
 //     int32_t generation = -1;                   // the default is what a version without it means
 //     std::optional<std::string_view> instance;  // may be null
 //
-//     template <typename Self, typename Visitor>
-//     static void Fields(Self& self, Visitor& v) {
+//     static void Fields(auto& self, auto& v) {
 //       v("group", self.group);
 //       v("generation", self.generation);
 //       v("instance", self.instance, Since(3));

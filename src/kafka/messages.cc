@@ -14,10 +14,7 @@ namespace {
 struct ClientId {
   std::optional<std::string_view> client_id;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("client_id", self.client_id);
-  }
+  static void Fields(auto& self, auto& v) { v("client_id", self.client_id); }
 };
 
 // `header` has kLengthBytes at its beginning, which the length of all that follows takes.

@@ -21,8 +21,7 @@ struct AclFilter {
   int8_t operation = 0;
   int8_t permission = 0;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("kind", self.kind);
     v("resource", self.resource);
     v("pattern", self.pattern);
@@ -42,8 +41,7 @@ struct AclRule {
   int8_t operation = 0;
   int8_t permission = 0;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("kind", self.kind);
     v("resource", self.resource);
     v("pattern", self.pattern);
@@ -59,10 +57,7 @@ struct DescribeAclsRequest {
 
   AclFilter filter;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    AclFilter::Fields(self.filter, v);
-  }
+  static void Fields(auto& self, auto& v) { AclFilter::Fields(self.filter, v); }
 };
 
 struct DescribeAclsResponse {
@@ -74,8 +69,7 @@ struct DescribeAclsResponse {
     int8_t operation = 0;
     int8_t permission = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("principal", self.principal);
       v("host", self.host);
       v("operation", self.operation);
@@ -88,8 +82,7 @@ struct DescribeAclsResponse {
     int8_t pattern = 3;
     std::vector<Acl> acls;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("kind", self.kind);
       v("resource", self.resource);
       v("pattern", self.pattern);
@@ -102,8 +95,7 @@ struct DescribeAclsResponse {
   std::optional<std::string_view> error_text;
   std::vector<Resource> resources;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
     v("error_text", self.error_text);
@@ -116,10 +108,7 @@ struct CreateAclsRequest {
 
   std::vector<AclRule> creations;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("creations", self.creations);
-  }
+  static void Fields(auto& self, auto& v) { v("creations", self.creations); }
 };
 
 struct CreateAclsResponse {
@@ -129,8 +118,7 @@ struct CreateAclsResponse {
     int16_t error = 0;
     std::optional<std::string_view> error_text;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("error", self.error);
       v("error_text", self.error_text);
     }
@@ -139,8 +127,7 @@ struct CreateAclsResponse {
   int32_t throttle_ms = 0;
   std::vector<Result> results;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("results", self.results);
   }
@@ -151,10 +138,7 @@ struct DeleteAclsRequest {
 
   std::vector<AclFilter> filters;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("filters", self.filters);
-  }
+  static void Fields(auto& self, auto& v) { v("filters", self.filters); }
 };
 
 struct DeleteAclsResponse {
@@ -165,8 +149,7 @@ struct DeleteAclsResponse {
     std::optional<std::string_view> error_text;
     AclRule rule;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("error", self.error);
       v("error_text", self.error_text);
       AclRule::Fields(self.rule, v);
@@ -177,8 +160,7 @@ struct DeleteAclsResponse {
     std::optional<std::string_view> error_text;
     std::vector<Match> matches;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("error", self.error);
       v("error_text", self.error_text);
       v("matches", self.matches);
@@ -188,8 +170,7 @@ struct DeleteAclsResponse {
   int32_t throttle_ms = 0;
   std::vector<Result> results;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("results", self.results);
   }

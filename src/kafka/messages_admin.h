@@ -25,8 +25,7 @@ struct ApiVersionsRequest {
   std::optional<std::string_view> cluster_id = {};
   int32_t node_id = -1;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("software", self.software, Since(3));
     v("software_version", self.software_version, Since(3));
     v("cluster_id", self.cluster_id, Since(5));
@@ -42,8 +41,7 @@ struct ApiVersionsResponse {
     int16_t min = 0;
     int16_t max = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("key", self.key);
       v("min", self.min);
       v("max", self.max);
@@ -54,8 +52,7 @@ struct ApiVersionsResponse {
     int16_t min = 0;
     int16_t max = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("min", self.min);
       v("max", self.max);
@@ -66,8 +63,7 @@ struct ApiVersionsResponse {
     int16_t max = 0;
     int16_t min = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("max", self.max);
       v("min", self.min);
@@ -81,8 +77,7 @@ struct ApiVersionsResponse {
   Tagged<int64_t> features_epoch;
   Tagged<std::vector<FinalizedFeature>> finalized_features;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("apis", self.apis);
     v("throttle_ms", self.throttle_ms, Since(1));
@@ -99,8 +94,7 @@ struct MetadataRequest {
     base::Uuid topic_id;
     std::optional<std::string_view> name;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("topic_id", self.topic_id, Since(10));
       v("name", self.name, Nullable(10));
     }
@@ -111,8 +105,7 @@ struct MetadataRequest {
   bool with_cluster_operations = false;
   bool with_topic_operations = false;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("topics", self.topics, Nullable(1));
     v("auto_create", self.auto_create, Since(4));
     v("with_cluster_operations", self.with_cluster_operations, Since(8).Until(10));
@@ -129,8 +122,7 @@ struct MetadataResponse {
     int32_t port = 0;
     std::optional<std::string_view> rack;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("id", self.id);
       v("host", self.host);
       v("port", self.port);
@@ -146,8 +138,7 @@ struct MetadataResponse {
     std::vector<int32_t> in_sync;
     std::vector<int32_t> offline;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("error", self.error);
       v("partition", self.partition);
       v("leader_id", self.leader_id);
@@ -165,8 +156,7 @@ struct MetadataResponse {
     std::vector<Partition> partitions;
     int32_t operations = kNoOperations;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("error", self.error);
       v("name", self.name, Nullable(12));
       v("topic_id", self.topic_id, Since(10));
@@ -184,8 +174,7 @@ struct MetadataResponse {
   int32_t cluster_operations = kNoOperations;
   int16_t error = 0;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms, Since(3));
     v("nodes", self.nodes);
     v("cluster_id", self.cluster_id, Since(2));
@@ -203,8 +192,7 @@ struct CreateTopicsRequest {
     int32_t partition = 0;
     std::vector<int32_t> nodes;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("nodes", self.nodes);
     }
@@ -213,8 +201,7 @@ struct CreateTopicsRequest {
     std::string_view name;
     std::optional<std::string_view> value;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("value", self.value);
     }
@@ -226,8 +213,7 @@ struct CreateTopicsRequest {
     std::vector<Assignment> assignments;
     std::vector<Config> configs;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partition_count", self.partition_count);
       v("replication_factor", self.replication_factor);
@@ -240,8 +226,7 @@ struct CreateTopicsRequest {
   int32_t timeout_ms = 60'000;
   bool validate_only = false;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("topics", self.topics);
     v("timeout_ms", self.timeout_ms);
     v("validate_only", self.validate_only);
@@ -258,8 +243,7 @@ struct CreateTopicsResponse {
     int8_t source = -1;
     bool secret = false;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("value", self.value);
       v("read_only", self.read_only);
@@ -277,8 +261,7 @@ struct CreateTopicsResponse {
     int16_t replication_factor = -1;
     std::optional<std::vector<Config>> configs;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("topic_id", self.topic_id, Since(7));
       v("error", self.error);
@@ -293,8 +276,7 @@ struct CreateTopicsResponse {
   int32_t throttle_ms = 0;
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("topics", self.topics);
   }
@@ -307,8 +289,7 @@ struct DeleteTopicsRequest {
     std::optional<std::string_view> name;  // or its id
     base::Uuid topic_id;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("topic_id", self.topic_id);
     }
@@ -318,8 +299,7 @@ struct DeleteTopicsRequest {
   std::vector<std::string_view> topic_names;
   int32_t timeout_ms = 60'000;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("topics", self.topics, Since(6));
     v("topic_names", self.topic_names, Until(5));
     v("timeout_ms", self.timeout_ms);
@@ -335,8 +315,7 @@ struct DeleteTopicsResponse {
     int16_t error = 0;
     std::optional<std::string_view> error_text;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name, Nullable(6));
       v("topic_id", self.topic_id, Since(6));
       v("error", self.error);
@@ -347,8 +326,7 @@ struct DeleteTopicsResponse {
   int32_t throttle_ms = 0;
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("topics", self.topics);
   }

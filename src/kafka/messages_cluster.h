@@ -25,8 +25,7 @@ struct DescribeClusterRequest {
   int8_t endpoint_type = kBrokerEndpoint;
   bool with_fenced = false;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("with_cluster_operations", self.with_cluster_operations);
     v("endpoint_type", self.endpoint_type, Since(1));
     v("with_fenced", self.with_fenced, Since(2));
@@ -43,8 +42,7 @@ struct DescribeClusterResponse {
     std::optional<std::string_view> rack;
     bool is_fenced = false;  // a member that clients cannot use now
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("id", self.id);
       v("host", self.host);
       v("port", self.port);
@@ -62,8 +60,7 @@ struct DescribeClusterResponse {
   std::vector<Node> nodes;
   int32_t operations = kNoOperations;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
     v("error_text", self.error_text);
@@ -80,8 +77,7 @@ struct PartitionCursor {
   std::string_view topic;
   int32_t partition = 0;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("name", self.topic);
     v("partition", self.partition);
   }
@@ -93,18 +89,14 @@ struct DescribeTopicPartitionsRequest {
   struct Topic {
     std::string_view name;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
-      v("name", self.name);
-    }
+    static void Fields(auto& self, auto& v) { v("name", self.name); }
   };
 
   std::vector<Topic> topics;  // empty: all
   int32_t max_partitions = 2000;
   std::optional<PartitionCursor> cursor;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("topics", self.topics);
     v("max_partitions", self.max_partitions);
     v("cursor", self.cursor);
@@ -119,8 +111,7 @@ struct DescribeTopicPartitionsResponse {
     std::optional<std::vector<int32_t>> eligible;
     std::optional<std::vector<int32_t>> last_eligible;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("error", self.error);
       v("partition", self.partition);
       v("leader_id", self.leader_id);
@@ -140,8 +131,7 @@ struct DescribeTopicPartitionsResponse {
     std::vector<Partition> partitions;
     int32_t operations = kNoOperations;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("error", self.error);
       v("name", self.name);
       v("topic_id", self.topic_id);
@@ -155,8 +145,7 @@ struct DescribeTopicPartitionsResponse {
   std::vector<Topic> topics;
   std::optional<PartitionCursor> next_cursor;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("topics", self.topics);
     v("next_cursor", self.next_cursor);

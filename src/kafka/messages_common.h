@@ -18,8 +18,7 @@ struct CurrentLeader {
   int32_t id = -1;
   int32_t epoch = kNoEpoch;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("leader_id", self.id);
     v("leader_epoch", self.epoch);
   }
@@ -31,8 +30,7 @@ struct NodeEndpoint {
   int32_t port = 0;
   std::optional<std::string_view> rack;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("id", self.id);
     v("host", self.host);
     v("port", self.port);

@@ -46,8 +46,7 @@ struct DescribeConfigsRequest {
     std::string_view name;
     std::optional<std::vector<std::string_view>> names;  // of settings; null: all
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("kind", self.kind);
       v("resource", self.name);
       v("names", self.names);
@@ -58,8 +57,7 @@ struct DescribeConfigsRequest {
   bool with_synonyms = false;
   bool with_documentation = false;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("resources", self.resources);
     v("with_synonyms", self.with_synonyms);
     v("with_documentation", self.with_documentation, Since(3));
@@ -74,8 +72,7 @@ struct DescribeConfigsResponse {
     std::optional<std::string_view> value;
     int8_t source = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("value", self.value);
       v("source", self.source);
@@ -91,8 +88,7 @@ struct DescribeConfigsResponse {
     int8_t type = 0;
     std::optional<std::string_view> documentation;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("value", self.value);
       v("read_only", self.read_only);
@@ -110,8 +106,7 @@ struct DescribeConfigsResponse {
     std::string_view name;
     std::vector<Config> configs;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("error", self.error);
       v("error_text", self.error_text);
       v("kind", self.kind);
@@ -123,8 +118,7 @@ struct DescribeConfigsResponse {
   int32_t throttle_ms = 0;
   std::vector<Result> results;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("results", self.results);
   }
@@ -138,8 +132,7 @@ struct AlterConfigsRequest {
     std::string_view name;
     std::optional<std::string_view> value;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("value", self.value);
     }
@@ -149,8 +142,7 @@ struct AlterConfigsRequest {
     std::string_view name;
     std::vector<Config> configs;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("kind", self.kind);
       v("resource", self.name);
       v("configs", self.configs);
@@ -160,8 +152,7 @@ struct AlterConfigsRequest {
   std::vector<Resource> resources;
   bool validate_only = false;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("resources", self.resources);
     v("validate_only", self.validate_only);
   }
@@ -174,8 +165,7 @@ struct AlteredResource {
   int8_t kind = 0;
   std::string_view name;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("error_text", self.error_text);
     v("kind", self.kind);
@@ -189,8 +179,7 @@ struct AlterConfigsResponse {
   int32_t throttle_ms = 0;
   std::vector<AlteredResource> results;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("results", self.results);
   }
@@ -206,8 +195,7 @@ struct IncrementalAlterConfigsRequest {
     int8_t operation = 0;
     std::optional<std::string_view> value;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("operation", self.operation);
       v("value", self.value);
@@ -218,8 +206,7 @@ struct IncrementalAlterConfigsRequest {
     std::string_view name;
     std::vector<Config> configs;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("kind", self.kind);
       v("resource", self.name);
       v("configs", self.configs);
@@ -229,8 +216,7 @@ struct IncrementalAlterConfigsRequest {
   std::vector<Resource> resources;
   bool validate_only = false;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("resources", self.resources);
     v("validate_only", self.validate_only);
   }
@@ -242,8 +228,7 @@ struct IncrementalAlterConfigsResponse {
   int32_t throttle_ms = 0;
   std::vector<AlteredResource> results;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("results", self.results);
   }
@@ -254,10 +239,7 @@ struct ListConfigResourcesRequest {
 
   std::vector<int8_t> kinds;  // empty: all; version 0 asks for client metrics
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("kinds", self.kinds, Since(1));
-  }
+  static void Fields(auto& self, auto& v) { v("kinds", self.kinds, Since(1)); }
 };
 
 struct ListConfigResourcesResponse {
@@ -267,8 +249,7 @@ struct ListConfigResourcesResponse {
     std::string_view name;
     int8_t kind = static_cast<int8_t>(ResourceKind::kClientMetrics);
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("resource", self.name);
       v("kind", self.kind, Since(1));
     }
@@ -278,8 +259,7 @@ struct ListConfigResourcesResponse {
   int16_t error = 0;
   std::vector<Resource> resources;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
     v("resources", self.resources);

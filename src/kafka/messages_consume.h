@@ -24,8 +24,7 @@ struct FetchRequest {
     int64_t log_start = kNoOffset;
     int32_t max_bytes = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("current_epoch", self.current_epoch, Since(9));
       v("offset", self.offset);
@@ -39,8 +38,7 @@ struct FetchRequest {
     base::Uuid topic_id;
     FewOf<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name, Until(12));
       v("topic_id", self.topic_id, Since(13));
       v("partitions", self.partitions);
@@ -51,8 +49,7 @@ struct FetchRequest {
     base::Uuid topic_id;
     std::vector<int32_t> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name, Until(12));
       v("topic_id", self.topic_id, Since(13));
       v("partitions", self.partitions);
@@ -70,8 +67,7 @@ struct FetchRequest {
   std::vector<Forgotten> forgotten;
   std::string_view rack_id;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("replica_id", self.replica_id, Until(14));
     v("max_wait_ms", self.max_wait_ms);
     v("min_bytes", self.min_bytes);
@@ -90,8 +86,7 @@ struct DivergingEpoch {
   int32_t epoch = kNoEpoch;
   int64_t end_offset = kNoOffset;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("epoch", self.epoch);
     v("end_offset", self.end_offset);
   }
@@ -104,8 +99,7 @@ struct FetchResponse {
     int64_t producer_id = -1;
     int64_t first_offset = kNoOffset;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("producer_id", self.producer_id);
       v("first_offset", self.first_offset);
     }
@@ -122,8 +116,7 @@ struct FetchResponse {
     int32_t read_replica = -1;
     std::optional<Batches> records;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("error", self.error);
       v("high_watermark", self.high_watermark);
@@ -141,8 +134,7 @@ struct FetchResponse {
     base::Uuid topic_id;
     FewOf<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name, Until(12));
       v("topic_id", self.topic_id, Since(13));
       v("partitions", self.partitions);
@@ -155,8 +147,7 @@ struct FetchResponse {
   FewOf<Topic> topics;
   Tagged<std::vector<NodeEndpoint>> node_endpoints;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error, Since(7));
     v("session_id", self.session_id, Since(7));
@@ -173,8 +164,7 @@ struct ListOffsetsRequest {
     int32_t current_epoch = kNoEpoch;
     int64_t timestamp = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("current_epoch", self.current_epoch, Since(4));
       v("timestamp", self.timestamp);
@@ -184,8 +174,7 @@ struct ListOffsetsRequest {
     std::string_view name;
     FewOf<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -196,8 +185,7 @@ struct ListOffsetsRequest {
   FewOf<Topic> topics;
   int32_t timeout_ms = 0;  // for reads by time; 0: none
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("replica_id", self.replica_id);
     v("isolation", self.isolation, Since(2));
     v("topics", self.topics);
@@ -215,8 +203,7 @@ struct ListOffsetsResponse {
     int64_t offset = kNoOffset;
     int32_t leader_epoch = kNoEpoch;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("error", self.error);
       v("timestamp", self.timestamp);
@@ -228,8 +215,7 @@ struct ListOffsetsResponse {
     std::string_view name;
     FewOf<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -238,8 +224,7 @@ struct ListOffsetsResponse {
   int32_t throttle_ms = 0;
   FewOf<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms, Since(2));
     v("topics", self.topics);
   }
@@ -253,8 +238,7 @@ struct OffsetForLeaderEpochRequest {
     int32_t current_epoch = kNoEpoch;
     int32_t leader_epoch = kNoEpoch;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("current_epoch", self.current_epoch);
       v("leader_epoch", self.leader_epoch);
@@ -264,8 +248,7 @@ struct OffsetForLeaderEpochRequest {
     std::string_view name;
     FewOf<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -274,8 +257,7 @@ struct OffsetForLeaderEpochRequest {
   int32_t replica_id = -2;
   FewOf<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("replica_id", self.replica_id, Since(3));
     v("topics", self.topics);
   }
@@ -290,8 +272,7 @@ struct OffsetForLeaderEpochResponse {
     int32_t leader_epoch = kNoEpoch;
     int64_t end_offset = kNoOffset;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("error", self.error);
       v("partition", self.partition);
       v("leader_epoch", self.leader_epoch);
@@ -302,8 +283,7 @@ struct OffsetForLeaderEpochResponse {
     std::string_view name;
     FewOf<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -312,8 +292,7 @@ struct OffsetForLeaderEpochResponse {
   int32_t throttle_ms = 0;
   FewOf<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("topics", self.topics);
   }

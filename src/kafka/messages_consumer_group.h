@@ -18,8 +18,7 @@ struct AssignedTopic {
   base::Uuid topic_id;
   std::vector<int32_t> partitions;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("topic_id", self.topic_id);
     v("partitions", self.partitions);
   }
@@ -40,8 +39,7 @@ struct ConsumerGroupHeartbeatRequest {
   std::optional<std::string_view> assignor;
   std::optional<std::vector<AssignedTopic>> owned;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("member", self.member);
     v("member_epoch", self.member_epoch);
@@ -61,10 +59,7 @@ struct ConsumerGroupHeartbeatResponse {
   struct Assignment {
     std::vector<AssignedTopic> topics;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
-      v("topics", self.topics);
-    }
+    static void Fields(auto& self, auto& v) { v("topics", self.topics); }
   };
   int32_t throttle_ms = 0;
   int16_t error = 0;
@@ -74,8 +69,7 @@ struct ConsumerGroupHeartbeatResponse {
   int32_t heartbeat_ms = 0;
   std::optional<Assignment> assignment;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
     v("error_text", self.error_text);
@@ -92,8 +86,7 @@ struct ConsumerGroupDescribeRequest {
   std::vector<std::string_view> groups;
   bool with_operations = false;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("groups", self.groups);
     v("with_operations", self.with_operations);
   }
@@ -107,8 +100,7 @@ struct ConsumerGroupDescribeResponse {
     std::string_view name;
     std::vector<int32_t> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("topic_id", self.topic_id);
       v("name", self.name);
       v("partitions", self.partitions);
@@ -117,10 +109,7 @@ struct ConsumerGroupDescribeResponse {
   struct Assignment {
     std::vector<Topic> topics;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
-      v("topics", self.topics);
-    }
+    static void Fields(auto& self, auto& v) { v("topics", self.topics); }
   };
   struct Member {
     std::string_view member;
@@ -135,8 +124,7 @@ struct ConsumerGroupDescribeResponse {
     Assignment target;
     int8_t type = -1;  // 1: a member of this kind of groups
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("member", self.member);
       v("instance", self.instance);
       v("rack_id", self.rack_id);
@@ -161,8 +149,7 @@ struct ConsumerGroupDescribeResponse {
     std::vector<Member> members;
     int32_t operations = kNoOperations;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("error", self.error);
       v("error_text", self.error_text);
       v("group", self.group);
@@ -177,8 +164,7 @@ struct ConsumerGroupDescribeResponse {
   int32_t throttle_ms = 0;
   std::vector<Group> groups;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("groups", self.groups);
   }

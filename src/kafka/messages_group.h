@@ -18,8 +18,7 @@ struct FindCoordinatorRequest {
   int8_t type = 0;
   std::vector<std::string_view> keys;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("key", self.key, Until(3));
     v("type", self.type, Since(1));
     v("keys", self.keys, Since(4));
@@ -37,8 +36,7 @@ struct FindCoordinatorResponse {
     int16_t error = 0;
     std::optional<std::string_view> error_text;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("key", self.key);
       v("id", self.id);
       v("host", self.host);
@@ -55,8 +53,7 @@ struct FindCoordinatorResponse {
   int32_t port = -1;
   std::vector<Coordinator> coordinators;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms, Since(1));
     v("error", self.error, Until(3));
     v("error_text", self.error_text, Since(1).Until(3));
@@ -74,8 +71,7 @@ struct JoinGroupRequest {
     std::string_view name;
     Bytes metadata;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("metadata", self.metadata);
     }
@@ -89,8 +85,7 @@ struct JoinGroupRequest {
   std::vector<Protocol> protocols;
   std::optional<std::string_view> reason;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("session_ms", self.session_ms);
     v("rebalance_ms", self.rebalance_ms, Since(1));
@@ -110,8 +105,7 @@ struct JoinGroupResponse {
     std::optional<std::string_view> instance;
     Bytes metadata;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("member", self.member);
       v("instance", self.instance, Since(5));
       v("metadata", self.metadata);
@@ -127,8 +121,7 @@ struct JoinGroupResponse {
   std::string_view member;
   std::vector<Member> members;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms, Since(2));
     v("error", self.error);
     v("generation", self.generation);
@@ -148,8 +141,7 @@ struct SyncGroupRequest {
     std::string_view member;
     Bytes assignment;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("member", self.member);
       v("assignment", self.assignment);
     }
@@ -162,8 +154,7 @@ struct SyncGroupRequest {
   std::optional<std::string_view> protocol;
   std::vector<Assignment> assignments;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("generation", self.generation);
     v("member", self.member);
@@ -183,8 +174,7 @@ struct SyncGroupResponse {
   std::optional<std::string_view> protocol;
   Bytes assignment;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms, Since(1));
     v("error", self.error);
     v("protocol_type", self.protocol_type, Since(5));
@@ -201,8 +191,7 @@ struct HeartbeatRequest {
   std::string_view member;
   std::optional<std::string_view> instance;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("generation", self.generation);
     v("member", self.member);
@@ -216,8 +205,7 @@ struct HeartbeatResponse {
   int32_t throttle_ms = 0;
   int16_t error = 0;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms, Since(1));
     v("error", self.error);
   }
@@ -231,8 +219,7 @@ struct LeaveGroupRequest {
     std::optional<std::string_view> instance;
     std::optional<std::string_view> reason;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("member", self.member);
       v("instance", self.instance);
       v("reason", self.reason, Since(5));
@@ -242,8 +229,7 @@ struct LeaveGroupRequest {
   std::string_view member;
   std::vector<Member> members;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("member", self.member, Until(2));
     v("members", self.members, Since(3));
@@ -258,8 +244,7 @@ struct LeaveGroupResponse {
     std::optional<std::string_view> instance;
     int16_t error = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("member", self.member);
       v("instance", self.instance);
       v("error", self.error);
@@ -269,8 +254,7 @@ struct LeaveGroupResponse {
   int16_t error = 0;
   std::vector<Member> members;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms, Since(1));
     v("error", self.error);
     v("members", self.members, Since(3));

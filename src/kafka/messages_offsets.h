@@ -23,8 +23,7 @@ struct OffsetCommitRequest {
     int32_t leader_epoch = kNoEpoch;
     std::optional<std::string_view> metadata;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("offset", self.offset);
       v("leader_epoch", self.leader_epoch, Since(6));
@@ -36,8 +35,7 @@ struct OffsetCommitRequest {
     std::vector<Partition> partitions;
     base::Uuid topic_id = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name, Until(9));
       v("topic_id", self.topic_id, Since(10));
       v("partitions", self.partitions);
@@ -50,8 +48,7 @@ struct OffsetCommitRequest {
   int64_t retention_ms = -1;
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("generation", self.generation);
     v("member", self.member);
@@ -68,8 +65,7 @@ struct OffsetCommitResponse {
     int32_t partition = 0;
     int16_t error = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("error", self.error);
     }
@@ -79,8 +75,7 @@ struct OffsetCommitResponse {
     std::vector<Partition> partitions;
     base::Uuid topic_id = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name, Until(9));
       v("topic_id", self.topic_id, Since(10));
       v("partitions", self.partitions);
@@ -89,8 +84,7 @@ struct OffsetCommitResponse {
   int32_t throttle_ms = 0;
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms, Since(3));
     v("topics", self.topics);
   }
@@ -104,8 +98,7 @@ struct OffsetFetchRequest {
     std::vector<int32_t> partitions;
     base::Uuid topic_id = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name, Until(9));
       v("topic_id", self.topic_id, Since(10));
       v("partitions", self.partitions);
@@ -117,8 +110,7 @@ struct OffsetFetchRequest {
     int32_t member_epoch = -1;
     std::optional<std::vector<Topic>> topics;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("group", self.group);
       v("member", self.member, Since(9));
       v("member_epoch", self.member_epoch, Since(9));
@@ -130,8 +122,7 @@ struct OffsetFetchRequest {
   std::vector<Group> groups;
   bool stable = false;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group, Until(7));
     v("topics", self.topics, Until(7).Nullable(2));
     v("groups", self.groups, Since(8));
@@ -149,8 +140,7 @@ struct OffsetFetchResponse {
     std::optional<std::string_view> metadata;
     int16_t error = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("offset", self.offset);
       v("leader_epoch", self.leader_epoch, Since(5));
@@ -163,8 +153,7 @@ struct OffsetFetchResponse {
     std::vector<Partition> partitions;
     base::Uuid topic_id = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name, Until(9));
       v("topic_id", self.topic_id, Since(10));
       v("partitions", self.partitions);
@@ -175,8 +164,7 @@ struct OffsetFetchResponse {
     std::vector<Topic> topics;
     int16_t error = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("group", self.group);
       v("topics", self.topics);
       v("error", self.error);
@@ -187,8 +175,7 @@ struct OffsetFetchResponse {
   int16_t error = 0;
   std::vector<Group> groups;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms, Since(3));
     v("topics", self.topics, Until(7));
     v("error", self.error, Since(2).Until(7));
@@ -202,8 +189,7 @@ struct DescribeGroupsRequest {
   std::vector<std::string_view> groups;
   bool with_operations = false;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("groups", self.groups);
     v("with_operations", self.with_operations, Since(3));
   }
@@ -220,8 +206,7 @@ struct DescribeGroupsResponse {
     Bytes metadata;
     Bytes assignment;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("member", self.member);
       v("instance", self.instance, Since(4));
       v("client_id", self.client_id);
@@ -240,8 +225,7 @@ struct DescribeGroupsResponse {
     int32_t operations = kNoOperations;
     std::optional<std::string_view> error_text = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("error", self.error);
       v("error_text", self.error_text, Since(6));
       v("group", self.group);
@@ -255,8 +239,7 @@ struct DescribeGroupsResponse {
   int32_t throttle_ms = 0;
   std::vector<Group> groups;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms, Since(1));
     v("groups", self.groups);
   }
@@ -269,8 +252,7 @@ struct ListGroupsRequest {
   std::vector<std::string_view> states;
   std::vector<std::string_view> types;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("states", self.states, Since(4));
     v("types", self.types, Since(5));
   }
@@ -285,8 +267,7 @@ struct ListGroupsResponse {
     std::string_view state;
     std::string_view type;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("group", self.group);
       v("protocol_type", self.protocol_type);
       v("state", self.state, Since(4));
@@ -297,8 +278,7 @@ struct ListGroupsResponse {
   int16_t error = 0;
   std::vector<Group> groups;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms, Since(1));
     v("error", self.error);
     v("groups", self.groups);
@@ -310,10 +290,7 @@ struct DeleteGroupsRequest {
 
   std::vector<std::string_view> groups;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("groups", self.groups);
-  }
+  static void Fields(auto& self, auto& v) { v("groups", self.groups); }
 };
 
 struct DeleteGroupsResponse {
@@ -324,8 +301,7 @@ struct DeleteGroupsResponse {
     int16_t error = 0;
     std::optional<std::string_view> error_text = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("group", self.group);
       v("error", self.error);
       v("error_text", self.error_text, Since(3));
@@ -334,8 +310,7 @@ struct DeleteGroupsResponse {
   int32_t throttle_ms = 0;
   std::vector<Result> results;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("results", self.results);
   }
@@ -347,17 +322,13 @@ struct OffsetDeleteRequest {
   struct Partition {
     int32_t partition = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
-      v("partition", self.partition);
-    }
+    static void Fields(auto& self, auto& v) { v("partition", self.partition); }
   };
   struct Topic {
     std::string_view name;
     std::vector<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -365,8 +336,7 @@ struct OffsetDeleteRequest {
   std::string_view group;
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("topics", self.topics);
   }
@@ -379,8 +349,7 @@ struct OffsetDeleteResponse {
     int32_t partition = 0;
     int16_t error = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("error", self.error);
     }
@@ -389,8 +358,7 @@ struct OffsetDeleteResponse {
     std::string_view name;
     std::vector<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -399,8 +367,7 @@ struct OffsetDeleteResponse {
   int32_t throttle_ms = 0;
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("throttle_ms", self.throttle_ms);
     v("topics", self.topics);

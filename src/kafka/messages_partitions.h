@@ -18,10 +18,7 @@ struct CreatePartitionsRequest {
   struct Assignment {
     std::vector<int32_t> nodes;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
-      v("nodes", self.nodes);
-    }
+    static void Fields(auto& self, auto& v) { v("nodes", self.nodes); }
   };
   struct Topic {
     std::string_view name;
@@ -29,8 +26,7 @@ struct CreatePartitionsRequest {
     std::optional<std::vector<Assignment>>
         assignments;  // of the new ones; null: the server chooses
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("count", self.count);
       v("assignments", self.assignments);
@@ -41,8 +37,7 @@ struct CreatePartitionsRequest {
   int32_t timeout_ms = 0;
   bool validate_only = false;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("topics", self.topics);
     v("timeout_ms", self.timeout_ms);
     v("validate_only", self.validate_only);
@@ -57,8 +52,7 @@ struct CreatePartitionsResponse {
     int16_t error = 0;
     std::optional<std::string_view> error_text;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("error", self.error);
       v("error_text", self.error_text);
@@ -68,8 +62,7 @@ struct CreatePartitionsResponse {
   int32_t throttle_ms = 0;
   std::vector<Result> results;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("results", self.results);
   }
@@ -82,8 +75,7 @@ struct DeleteRecordsRequest {
     int32_t partition = 0;
     int64_t offset = 0;  // the records before it; -1: all that are committed
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("offset", self.offset);
     }
@@ -92,8 +84,7 @@ struct DeleteRecordsRequest {
     std::string_view name;
     std::vector<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -102,8 +93,7 @@ struct DeleteRecordsRequest {
   std::vector<Topic> topics;
   int32_t timeout_ms = 0;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("topics", self.topics);
     v("timeout_ms", self.timeout_ms);
   }
@@ -117,8 +107,7 @@ struct DeleteRecordsResponse {
     int64_t log_start = kNoOffset;  // where the log begins now; -1 with an error
     int16_t error = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("log_start", self.log_start);
       v("error", self.error);
@@ -128,8 +117,7 @@ struct DeleteRecordsResponse {
     std::string_view name;
     std::vector<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -138,8 +126,7 @@ struct DeleteRecordsResponse {
   int32_t throttle_ms = 0;
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("topics", self.topics);
   }
@@ -152,8 +139,7 @@ struct DescribeLogDirsRequest {
     std::string_view name;
     std::vector<int32_t> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -161,10 +147,7 @@ struct DescribeLogDirsRequest {
 
   std::optional<std::vector<Topic>> topics;  // null: all
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("topics", self.topics);
-  }
+  static void Fields(auto& self, auto& v) { v("topics", self.topics); }
 };
 
 struct DescribeLogDirsResponse {
@@ -177,8 +160,7 @@ struct DescribeLogDirsResponse {
     int64_t lag = 0;         // records that are committed and not here yet
     bool is_future = false;  // being moved to another directory
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("size_bytes", self.size_bytes);
       v("lag", self.lag);
@@ -189,8 +171,7 @@ struct DescribeLogDirsResponse {
     std::string_view name;
     std::vector<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -203,8 +184,7 @@ struct DescribeLogDirsResponse {
     int64_t usable_bytes = kUnknownBytes;
     bool is_cordoned = false;  // it gets no new replicas
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("error", self.error);
       v("directory", self.directory);
       v("topics", self.topics);
@@ -218,8 +198,7 @@ struct DescribeLogDirsResponse {
   int16_t error = 0;
   std::vector<Result> results;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error, Since(3));
     v("results", self.results);

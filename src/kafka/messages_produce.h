@@ -21,8 +21,7 @@ struct ProduceRequest {
     int32_t partition = 0;
     std::optional<Bytes> records;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("records", self.records);
     }
@@ -32,8 +31,7 @@ struct ProduceRequest {
     FewOf<Partition> partitions;
     base::Uuid topic_id = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name, Until(12));
       v("topic_id", self.topic_id, Since(13));
       v("partitions", self.partitions);
@@ -45,8 +43,7 @@ struct ProduceRequest {
   int32_t timeout_ms = 0;
   FewOf<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("transaction", self.transaction);
     v("acks", self.acks);
     v("timeout_ms", self.timeout_ms);
@@ -61,8 +58,7 @@ struct ProduceResponse {
     int32_t index = 0;
     std::optional<std::string_view> text;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("index", self.index);
       v("text", self.text);
     }
@@ -77,8 +73,7 @@ struct ProduceResponse {
     std::optional<std::string_view> error_text;
     Tagged<CurrentLeader> current_leader;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("error", self.error);
       v("base_offset", self.base_offset);
@@ -94,8 +89,7 @@ struct ProduceResponse {
     FewOf<Partition> partitions;
     base::Uuid topic_id = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name, Until(12));
       v("topic_id", self.topic_id, Since(13));
       v("partitions", self.partitions);
@@ -106,8 +100,7 @@ struct ProduceResponse {
   int32_t throttle_ms = 0;
   Tagged<std::vector<NodeEndpoint>> node_endpoints;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("topics", self.topics);
     v("throttle_ms", self.throttle_ms);
     v("node_endpoints", self.node_endpoints, Since(10).Tag(0));
@@ -122,8 +115,7 @@ struct InitProducerIdRequest {
   int64_t producer_id = -1;
   int16_t producer_epoch = -1;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("transaction", self.transaction);
     v("transaction_ms", self.transaction_ms);
     v("producer_id", self.producer_id, Since(3));
@@ -139,8 +131,7 @@ struct InitProducerIdResponse {
   int64_t producer_id = -1;
   int16_t producer_epoch = -1;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
     v("producer_id", self.producer_id);

@@ -17,8 +17,7 @@ struct NamedPartitions {
   std::string_view name;
   std::vector<int32_t> partitions = {};
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("name", self.name);
     v("partitions", self.partitions);
   }
@@ -30,8 +29,7 @@ struct PartitionOutcomes {
     int16_t error = 0;
     std::optional<std::string_view> error_text = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("error", self.error);
       v("error_text", self.error_text);
@@ -41,8 +39,7 @@ struct PartitionOutcomes {
   std::string_view name;
   std::vector<Partition> partitions = {};
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("name", self.name);
     v("partitions", self.partitions);
   }
@@ -58,8 +55,7 @@ struct ElectLeadersRequest {
   std::optional<std::vector<NamedPartitions>> topics;  // null: all
   int32_t timeout_ms = 0;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("type", self.type, Since(1));
     v("topics", self.topics);
     v("timeout_ms", self.timeout_ms);
@@ -73,8 +69,7 @@ struct ElectLeadersResponse {
   int16_t error = 0;
   std::vector<PartitionOutcomes> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error, Since(1));
     v("topics", self.topics);
@@ -88,8 +83,7 @@ struct AlterPartitionReassignmentsRequest {
     int32_t partition = 0;
     std::optional<std::vector<int32_t>> replicas = {};  // null: cancel its move
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("replicas", self.replicas);
     }
@@ -98,8 +92,7 @@ struct AlterPartitionReassignmentsRequest {
     std::string_view name;
     std::vector<Partition> partitions = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -109,8 +102,7 @@ struct AlterPartitionReassignmentsRequest {
   bool may_change_factor = true;
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("timeout_ms", self.timeout_ms);
     v("may_change_factor", self.may_change_factor, Since(1));
     v("topics", self.topics);
@@ -126,8 +118,7 @@ struct AlterPartitionReassignmentsResponse {
   std::optional<std::string_view> error_text = {};
   std::vector<PartitionOutcomes> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("may_change_factor", self.may_change_factor, Since(1));
     v("error", self.error);
@@ -142,8 +133,7 @@ struct ListPartitionReassignmentsRequest {
   int32_t timeout_ms = 0;
   std::optional<std::vector<NamedPartitions>> topics;  // null: all
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("timeout_ms", self.timeout_ms);
     v("topics", self.topics);
   }
@@ -158,8 +148,7 @@ struct ListPartitionReassignmentsResponse {
     std::vector<int32_t> adding = {};
     std::vector<int32_t> removing = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("replicas", self.replicas);
       v("adding", self.adding);
@@ -170,8 +159,7 @@ struct ListPartitionReassignmentsResponse {
     std::string_view name;
     std::vector<Partition> partitions = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -182,8 +170,7 @@ struct ListPartitionReassignmentsResponse {
   std::optional<std::string_view> error_text = {};
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
     v("error_text", self.error_text);
@@ -200,17 +187,13 @@ struct DescribeQuorumRequest {
   struct Partition {
     int32_t partition = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
-      v("partition", self.partition);
-    }
+    static void Fields(auto& self, auto& v) { v("partition", self.partition); }
   };
   struct Topic {
     std::string_view name;
     std::vector<Partition> partitions = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -218,10 +201,7 @@ struct DescribeQuorumRequest {
 
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("topics", self.topics);
-  }
+  static void Fields(auto& self, auto& v) { v("topics", self.topics); }
 };
 
 struct DescribeQuorumResponse {
@@ -234,8 +214,7 @@ struct DescribeQuorumResponse {
     int64_t caught_up_ms = -1;
     base::Uuid directory_id = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("id", self.id);
       v("directory_id", self.directory_id, Since(2));
       v("log_end", self.log_end);
@@ -253,8 +232,7 @@ struct DescribeQuorumResponse {
     std::vector<Replica> observers = {};
     std::optional<std::string_view> error_text = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("error", self.error);
       v("error_text", self.error_text, Since(2));
@@ -269,8 +247,7 @@ struct DescribeQuorumResponse {
     std::string_view name;
     std::vector<Partition> partitions = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -280,8 +257,7 @@ struct DescribeQuorumResponse {
     std::string_view host;
     uint16_t port = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("host", self.host);
       v("port", self.port);
@@ -291,8 +267,7 @@ struct DescribeQuorumResponse {
     int32_t id = 0;
     std::vector<Listener> listeners = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("id", self.id);
       v("listeners", self.listeners);
     }
@@ -303,8 +278,7 @@ struct DescribeQuorumResponse {
   std::vector<Topic> topics = {};
   std::vector<Node> nodes = {};
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("error_text", self.error_text, Since(2));
     v("topics", self.topics);

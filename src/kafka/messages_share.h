@@ -20,8 +20,7 @@ struct ShareGroupHeartbeatRequest {
   std::optional<std::string_view> rack_id;
   std::optional<std::vector<std::string_view>> topic_names;  // null: unchanged
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("member", self.member);
     v("member_epoch", self.member_epoch);
@@ -41,8 +40,7 @@ struct ShareGroupHeartbeatResponse {
   int32_t heartbeat_ms = 0;
   std::optional<ConsumerGroupHeartbeatResponse::Assignment> assignment;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
     v("error_text", self.error_text);
@@ -59,8 +57,7 @@ struct AcknowledgedTopic {
     int64_t last_offset = 0;
     FewOf<int8_t> types;  // one for all offsets, or one for each
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("first_offset", self.first_offset);
       v("last_offset", self.last_offset);
       v("types", self.types);
@@ -70,8 +67,7 @@ struct AcknowledgedTopic {
     int32_t partition = 0;
     std::vector<Batch> batches;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("batches", self.batches);
     }
@@ -79,8 +75,7 @@ struct AcknowledgedTopic {
   base::Uuid topic_id;
   std::vector<Partition> partitions;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("topic_id", self.topic_id);
     v("partitions", self.partitions);
   }
@@ -102,8 +97,7 @@ struct ShareFetchRequest {
   std::vector<AcknowledgedTopic> topics;
   std::vector<AssignedTopic> forgotten;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("member", self.member);
     v("session_epoch", self.session_epoch);
@@ -127,8 +121,7 @@ struct ShareFetchResponse {
     int64_t last_offset = 0;
     int16_t delivery_count = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("first_offset", self.first_offset);
       v("last_offset", self.last_offset);
       v("delivery_count", self.delivery_count);
@@ -144,8 +137,7 @@ struct ShareFetchResponse {
     Batches records;
     std::vector<Acquired> acquired;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("error", self.error);
       v("error_text", self.error_text);
@@ -160,8 +152,7 @@ struct ShareFetchResponse {
     base::Uuid topic_id;
     std::vector<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("topic_id", self.topic_id);
       v("partitions", self.partitions);
     }
@@ -173,8 +164,7 @@ struct ShareFetchResponse {
   std::vector<Topic> topics;
   std::vector<NodeEndpoint> node_endpoints;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
     v("error_text", self.error_text);
@@ -193,8 +183,7 @@ struct ShareAcknowledgeRequest {
   bool renews = false;
   std::vector<AcknowledgedTopic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("member", self.member);
     v("session_epoch", self.session_epoch);
@@ -212,8 +201,7 @@ struct ShareAcknowledgeResponse {
     std::optional<std::string_view> error_text;
     CurrentLeader current_leader;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("error", self.error);
       v("error_text", self.error_text);
@@ -224,8 +212,7 @@ struct ShareAcknowledgeResponse {
     base::Uuid topic_id;
     std::vector<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("topic_id", self.topic_id);
       v("partitions", self.partitions);
     }
@@ -237,8 +224,7 @@ struct ShareAcknowledgeResponse {
   std::vector<Topic> topics;
   std::vector<NodeEndpoint> node_endpoints;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
     v("error_text", self.error_text);

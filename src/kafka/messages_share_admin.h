@@ -17,8 +17,7 @@ struct ShareGroupDescribeRequest {
   std::vector<std::string_view> groups;
   bool with_operations = false;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("groups", self.groups);
     v("with_operations", self.with_operations);
   }
@@ -36,8 +35,7 @@ struct ShareGroupDescribeResponse {
     std::vector<std::string_view> topic_names;
     ConsumerGroupDescribeResponse::Assignment assignment;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("member", self.member);
       v("rack_id", self.rack_id);
       v("member_epoch", self.member_epoch);
@@ -58,8 +56,7 @@ struct ShareGroupDescribeResponse {
     std::vector<Member> members;
     int32_t operations = INT32_MIN;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("error", self.error);
       v("error_text", self.error_text);
       v("group", self.group);
@@ -74,8 +71,7 @@ struct ShareGroupDescribeResponse {
   int32_t throttle_ms = 0;
   std::vector<Group> groups;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("groups", self.groups);
   }
@@ -92,8 +88,7 @@ struct DescribeShareGroupOffsetsRequest {
     std::string_view name;
     std::vector<int32_t> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -102,8 +97,7 @@ struct DescribeShareGroupOffsetsRequest {
     std::string_view group;
     std::optional<std::vector<Topic>> topics;  // null: all
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("group", self.group);
       v("topics", self.topics);
     }
@@ -111,8 +105,7 @@ struct DescribeShareGroupOffsetsRequest {
   std::vector<Group> groups;
   Tagged<bool> with_finished = {};
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("groups", self.groups);
     v("with_finished", self.with_finished, kFinishedJobsTag);
   }
@@ -130,8 +123,7 @@ struct DescribeShareGroupOffsetsResponse {
     int16_t error = 0;
     std::optional<std::string_view> error_text;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("start_offset", self.start_offset);
       v("leader_epoch", self.leader_epoch);
@@ -146,8 +138,7 @@ struct DescribeShareGroupOffsetsResponse {
     base::Uuid topic_id;
     std::vector<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("topic_id", self.topic_id);
       v("partitions", self.partitions);
@@ -159,8 +150,7 @@ struct DescribeShareGroupOffsetsResponse {
     int16_t error = 0;
     std::optional<std::string_view> error_text;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("group", self.group);
       v("topics", self.topics);
       v("error", self.error);
@@ -170,8 +160,7 @@ struct DescribeShareGroupOffsetsResponse {
   int32_t throttle_ms = 0;
   std::vector<Group> groups;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("groups", self.groups);
   }
@@ -185,8 +174,7 @@ struct AlterShareGroupOffsetsRequest {
     int64_t start_offset = 0;
     Tagged<std::string_view> finished = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("start_offset", self.start_offset);
       v("finished", self.finished, kFinishedJobsTag);
@@ -196,8 +184,7 @@ struct AlterShareGroupOffsetsRequest {
     std::string_view name;
     std::vector<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -205,8 +192,7 @@ struct AlterShareGroupOffsetsRequest {
   std::string_view group;
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("topics", self.topics);
   }
@@ -220,8 +206,7 @@ struct AlterShareGroupOffsetsResponse {
     int16_t error = 0;
     std::optional<std::string_view> error_text;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("error", self.error);
       v("error_text", self.error_text);
@@ -232,8 +217,7 @@ struct AlterShareGroupOffsetsResponse {
     base::Uuid topic_id;
     std::vector<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("topic_id", self.topic_id);
       v("partitions", self.partitions);
@@ -244,8 +228,7 @@ struct AlterShareGroupOffsetsResponse {
   std::optional<std::string_view> error_text;
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
     v("error_text", self.error_text);
@@ -259,16 +242,12 @@ struct DeleteShareGroupOffsetsRequest {
   struct Topic {
     std::string_view name;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
-      v("name", self.name);
-    }
+    static void Fields(auto& self, auto& v) { v("name", self.name); }
   };
   std::string_view group;
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("topics", self.topics);
   }
@@ -283,8 +262,7 @@ struct DeleteShareGroupOffsetsResponse {
     int16_t error = 0;
     std::optional<std::string_view> error_text;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("topic_id", self.topic_id);
       v("error", self.error);
@@ -296,8 +274,7 @@ struct DeleteShareGroupOffsetsResponse {
   std::optional<std::string_view> error_text;
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
     v("error_text", self.error_text);

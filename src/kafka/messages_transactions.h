@@ -17,8 +17,7 @@ struct TransactionTopic {
   std::string_view name;
   std::vector<int32_t> partitions;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("name", self.name);
     v("partitions", self.partitions);
   }
@@ -29,8 +28,7 @@ struct TransactionTopicCodes {
     int32_t partition = 0;
     int16_t error = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("error", self.error);
     }
@@ -38,8 +36,7 @@ struct TransactionTopicCodes {
   std::string_view name;
   std::vector<Partition> partitions;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("name", self.name);
     v("partitions", self.partitions);
   }
@@ -53,8 +50,7 @@ struct AddPartitionsToTxnRequest {
   int16_t epoch = -1;
   std::vector<TransactionTopic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("transaction", self.transaction);
     v("producer", self.producer);
     v("epoch", self.epoch);
@@ -68,8 +64,7 @@ struct AddPartitionsToTxnResponse {
   int32_t throttle_ms = 0;
   std::vector<TransactionTopicCodes> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("topics", self.topics);
   }
@@ -83,8 +78,7 @@ struct AddOffsetsToTxnRequest {
   int16_t epoch = -1;
   std::string_view group;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("transaction", self.transaction);
     v("producer", self.producer);
     v("epoch", self.epoch);
@@ -98,8 +92,7 @@ struct AddOffsetsToTxnResponse {
   int32_t throttle_ms = 0;
   int16_t error = 0;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
   }
@@ -113,8 +106,7 @@ struct EndTxnRequest {
   int16_t epoch = -1;
   bool commit = false;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("transaction", self.transaction);
     v("producer", self.producer);
     v("epoch", self.epoch);
@@ -130,8 +122,7 @@ struct EndTxnResponse {
   int64_t producer = -1;
   int16_t epoch = -1;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
     v("producer", self.producer, Since(5));
@@ -149,8 +140,7 @@ struct WriteTxnMarkersRequest {
     std::vector<TransactionTopic> topics;
     int32_t coordinator_epoch = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("producer", self.producer);
       v("epoch", self.epoch);
       v("commit", self.commit);
@@ -160,10 +150,7 @@ struct WriteTxnMarkersRequest {
   };
   std::vector<Marker> markers;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("markers", self.markers);
-  }
+  static void Fields(auto& self, auto& v) { v("markers", self.markers); }
 };
 
 struct WriteTxnMarkersResponse {
@@ -173,18 +160,14 @@ struct WriteTxnMarkersResponse {
     int64_t producer = -1;
     std::vector<TransactionTopicCodes> topics;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("producer", self.producer);
       v("topics", self.topics);
     }
   };
   std::vector<Marker> markers;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("markers", self.markers);
-  }
+  static void Fields(auto& self, auto& v) { v("markers", self.markers); }
 };
 
 struct TxnOffsetCommitRequest {
@@ -196,8 +179,7 @@ struct TxnOffsetCommitRequest {
     int32_t leader_epoch = kNoEpoch;
     std::optional<std::string_view> metadata;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("offset", self.offset);
       v("leader_epoch", self.leader_epoch, Since(2));
@@ -209,8 +191,7 @@ struct TxnOffsetCommitRequest {
     std::vector<Partition> partitions;
     base::Uuid topic_id = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name, Until(5));
       v("topic_id", self.topic_id, Since(6));
       v("partitions", self.partitions);
@@ -225,8 +206,7 @@ struct TxnOffsetCommitRequest {
   std::optional<std::string_view> instance;
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("transaction", self.transaction);
     v("group", self.group);
     v("producer", self.producer);
@@ -246,8 +226,7 @@ struct TxnOffsetCommitResponse {
     std::vector<TransactionTopicCodes::Partition> partitions;
     base::Uuid topic_id = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name, Until(5));
       v("topic_id", self.topic_id, Since(6));
       v("partitions", self.partitions);
@@ -256,8 +235,7 @@ struct TxnOffsetCommitResponse {
   int32_t throttle_ms = 0;
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("topics", self.topics);
   }
@@ -268,10 +246,7 @@ struct DescribeProducersRequest {
 
   std::vector<TransactionTopic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("topics", self.topics);
-  }
+  static void Fields(auto& self, auto& v) { v("topics", self.topics); }
 };
 
 struct DescribeProducersResponse {
@@ -285,8 +260,7 @@ struct DescribeProducersResponse {
     int32_t coordinator_epoch = -1;
     int64_t first_offset = kNoOffset;  // of its open transaction
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("producer", self.producer);
       v("epoch", self.epoch);
       v("last_sequence", self.last_sequence);
@@ -301,8 +275,7 @@ struct DescribeProducersResponse {
     std::optional<std::string_view> error_text;
     std::vector<Producer> producers;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("error", self.error);
       v("error_text", self.error_text);
@@ -313,8 +286,7 @@ struct DescribeProducersResponse {
     std::string_view name;
     std::vector<Partition> partitions;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("partitions", self.partitions);
     }
@@ -322,8 +294,7 @@ struct DescribeProducersResponse {
   int32_t throttle_ms = 0;
   std::vector<Topic> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("topics", self.topics);
   }
@@ -334,10 +305,7 @@ struct DescribeTransactionsRequest {
 
   std::vector<std::string_view> transactions;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("transactions", self.transactions);
-  }
+  static void Fields(auto& self, auto& v) { v("transactions", self.transactions); }
 };
 
 struct DescribeTransactionsResponse {
@@ -353,8 +321,7 @@ struct DescribeTransactionsResponse {
     int16_t epoch = -1;
     std::vector<TransactionTopic> topics;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("error", self.error);
       v("transaction", self.transaction);
       v("state", self.state);
@@ -368,8 +335,7 @@ struct DescribeTransactionsResponse {
   int32_t throttle_ms = 0;
   std::vector<Transaction> transactions;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("transactions", self.transactions);
   }
@@ -383,8 +349,7 @@ struct ListTransactionsRequest {
   int64_t longer_than_ms = -1;
   std::optional<std::string_view> pattern;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("states", self.states);
     v("producers", self.producers);
     v("longer_than_ms", self.longer_than_ms, Since(1));
@@ -400,8 +365,7 @@ struct ListTransactionsResponse {
     int64_t producer = -1;
     std::string_view state;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("transaction", self.transaction);
       v("producer", self.producer);
       v("state", self.state);
@@ -412,8 +376,7 @@ struct ListTransactionsResponse {
   std::vector<std::string_view> unknown_states;
   std::vector<Transaction> transactions;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
     v("unknown_states", self.unknown_states);

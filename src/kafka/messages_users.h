@@ -17,10 +17,7 @@ struct SaslHandshakeRequest {
 
   std::string_view mechanism;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("mechanism", self.mechanism);
-  }
+  static void Fields(auto& self, auto& v) { v("mechanism", self.mechanism); }
 };
 
 struct SaslHandshakeResponse {
@@ -29,8 +26,7 @@ struct SaslHandshakeResponse {
   int16_t error = 0;
   std::vector<std::string_view> mechanisms;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("mechanisms", self.mechanisms);
   }
@@ -41,10 +37,7 @@ struct SaslAuthenticateRequest {
 
   Bytes token;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("token", self.token);
-  }
+  static void Fields(auto& self, auto& v) { v("token", self.token); }
 };
 
 struct SaslAuthenticateResponse {
@@ -55,8 +48,7 @@ struct SaslAuthenticateResponse {
   Bytes token;
   int64_t lifetime_ms = 0;  // 0: the client need not log in again
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("error_text", self.error_text);
     v("token", self.token);
@@ -72,8 +64,7 @@ struct DescribeClientQuotasRequest {
     int8_t match_type = 0;
     std::optional<std::string_view> match;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("type", self.type);
       v("match_type", self.match_type);
       v("match", self.match);
@@ -83,8 +74,7 @@ struct DescribeClientQuotasRequest {
   std::vector<Component> components;
   bool strict = false;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("components", self.components);
     v("strict", self.strict);
   }
@@ -97,8 +87,7 @@ struct DescribeClientQuotasResponse {
     std::string_view type;
     std::optional<std::string_view> name;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("type", self.type);
       v("name", self.name);
     }
@@ -107,8 +96,7 @@ struct DescribeClientQuotasResponse {
     std::string_view key;
     int64_t value = 0;  // the bits of a double
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("key", self.key);
       v("value", self.value);
     }
@@ -117,8 +105,7 @@ struct DescribeClientQuotasResponse {
     std::vector<Entity> entity;
     std::vector<Value> values;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("entity", self.entity);
       v("values", self.values);
     }
@@ -129,8 +116,7 @@ struct DescribeClientQuotasResponse {
   std::optional<std::string_view> error_text;
   std::optional<std::vector<Entry>> entries;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
     v("error_text", self.error_text);
@@ -146,8 +132,7 @@ struct AlterClientQuotasRequest {
     int64_t value = 0;  // the bits of a double
     bool remove = false;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("key", self.key);
       v("value", self.value);
       v("remove", self.remove);
@@ -157,8 +142,7 @@ struct AlterClientQuotasRequest {
     std::vector<DescribeClientQuotasResponse::Entity> entity;
     std::vector<Operation> ops;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("entity", self.entity);
       v("ops", self.ops);
     }
@@ -167,8 +151,7 @@ struct AlterClientQuotasRequest {
   std::vector<Entry> entries;
   bool validate_only = false;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("entries", self.entries);
     v("validate_only", self.validate_only);
   }
@@ -182,8 +165,7 @@ struct AlterClientQuotasResponse {
     std::optional<std::string_view> error_text;
     std::vector<DescribeClientQuotasResponse::Entity> entity;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("error", self.error);
       v("error_text", self.error_text);
       v("entity", self.entity);
@@ -193,8 +175,7 @@ struct AlterClientQuotasResponse {
   int32_t throttle_ms = 0;
   std::vector<Entry> entries;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("entries", self.entries);
   }
@@ -206,18 +187,12 @@ struct DescribeUserScramCredentialsRequest {
   struct User {
     std::string_view name;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
-      v("name", self.name);
-    }
+    static void Fields(auto& self, auto& v) { v("name", self.name); }
   };
 
   std::optional<std::vector<User>> users;  // null, or none: all
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("users", self.users);
-  }
+  static void Fields(auto& self, auto& v) { v("users", self.users); }
 };
 
 struct DescribeUserScramCredentialsResponse {
@@ -227,8 +202,7 @@ struct DescribeUserScramCredentialsResponse {
     int8_t mechanism = 0;
     int32_t iterations = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("mechanism", self.mechanism);
       v("iterations", self.iterations);
     }
@@ -239,8 +213,7 @@ struct DescribeUserScramCredentialsResponse {
     std::optional<std::string_view> error_text;
     std::vector<Credential> credentials;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("user", self.user);
       v("error", self.error);
       v("error_text", self.error_text);
@@ -253,8 +226,7 @@ struct DescribeUserScramCredentialsResponse {
   std::optional<std::string_view> error_text;
   std::vector<Result> results;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("error", self.error);
     v("error_text", self.error_text);
@@ -269,8 +241,7 @@ struct AlterUserScramCredentialsRequest {
     std::string_view name;
     int8_t mechanism = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("mechanism", self.mechanism);
     }
@@ -282,8 +253,7 @@ struct AlterUserScramCredentialsRequest {
     Bytes salt;
     Bytes salted_password;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("name", self.name);
       v("mechanism", self.mechanism);
       v("iterations", self.iterations);
@@ -295,8 +265,7 @@ struct AlterUserScramCredentialsRequest {
   std::vector<Deletion> deletions;
   std::vector<Upsertion> upsertions;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("deletions", self.deletions);
     v("upsertions", self.upsertions);
   }
@@ -310,8 +279,7 @@ struct AlterUserScramCredentialsResponse {
     int16_t error = 0;
     std::optional<std::string_view> error_text;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("user", self.user);
       v("error", self.error);
       v("error_text", self.error_text);
@@ -321,8 +289,7 @@ struct AlterUserScramCredentialsResponse {
   int32_t throttle_ms = 0;
   std::vector<Result> results;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("throttle_ms", self.throttle_ms);
     v("results", self.results);
   }

@@ -12,8 +12,7 @@ struct Assignment {
   std::vector<TopicPartitions> topics;
   std::optional<Bytes> user_data;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("version", self.version);
     v("topics", self.topics);
     v("user_data", self.user_data);
@@ -24,10 +23,7 @@ struct Assignment {
 struct OwnedPartitions {
   std::vector<TopicPartitions> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("owned_partitions", self.topics);
-  }
+  static void Fields(auto& self, auto& v) { v("owned_partitions", self.topics); }
 };
 
 template <typename T>

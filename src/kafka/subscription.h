@@ -22,8 +22,7 @@ struct Subscription {
   std::vector<std::string_view> topics;
   std::optional<Bytes> user_data;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("version", self.version);
     v("topics", self.topics);
     v("user_data", self.user_data);
@@ -34,8 +33,7 @@ struct TopicPartitions {
   std::string topic;
   std::vector<int32_t> partitions;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("topic", self.topic);
     v("partitions", self.partitions);
   }

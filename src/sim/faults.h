@@ -91,7 +91,6 @@ class Faults {
   // ---- for Operators ----
 
   const FaultSet& set() const { return set_; }
-  bool healed() const { return healed_; }
   // Calls `what` in `low` to `high` ms, unless all was healed by then.
   template <typename What>
   void Later(int64_t low_ms, int64_t high_ms, What what) {

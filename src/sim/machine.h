@@ -97,7 +97,6 @@ class Machine {
 
   // Part of the cluster, or meant to be. Other machines are off for good, or until they are needed.
   bool in_service() const { return in_service_; }
-  void PutInService() { in_service_ = true; }
   // Off, and out of service.
   void Retire();
 

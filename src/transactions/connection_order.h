@@ -21,8 +21,7 @@ struct Origin {
   int64_t opened_ns = 0;    // a lower bound, on the monotonic clock of...
   base::Uuid clock = {};    // ...this process
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("process", self.process);
     v("connection", self.connection);
     v("opened_ns", self.opened_ns);

@@ -53,8 +53,7 @@ struct Request {
   Origin origin = {};
   kafka::Tagged<base::PoolUser> user = {};  // of kInit
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("operation", self.operation);
     v("id", self.id);
     v("producer", self.producer);
@@ -80,8 +79,7 @@ struct Answer {
   int64_t ticket = 0;                  // grows with each answer about a transaction
   kafka::Tagged<bool> timed_out = {};  // the reason why a commit is rejected
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("producer", self.producer);
     v("number", self.number);
@@ -95,8 +93,7 @@ struct ListRequest {
   bool unfinished_only = false;
   kafka::Tagged<std::vector<int64_t>> producers = {};  // sorted; listed even if they are idle
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("ids", self.ids);
     v("unfinished_only", self.unfinished_only);
     v("producers", self.producers, kafka::FieldRule().Tag(0));
@@ -107,8 +104,7 @@ struct ListAnswer {
   std::vector<Transaction> transactions = {};
   std::vector<int32_t> partitions = {};  // of `__transactions`, that have answered
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("transactions", self.transactions);
     v("partitions", self.partitions);
@@ -119,8 +115,7 @@ struct ClockReading {
   base::Uuid process = {};
   int64_t monotonic_ns = 0;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("process", self.process);
     v("monotonic_ns", self.monotonic_ns);
   }

@@ -21,8 +21,7 @@ struct ProducerEpoch {
   int64_t id = -1;
   int16_t epoch = -1;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("id", self.id);
     v("epoch", self.epoch);
   }
@@ -49,8 +48,7 @@ struct Transaction {
   std::vector<std::string> groups = {};
   kafka::Tagged<std::string> owner = {};  // the user that created the id, unless it was anonymous
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("id", self.id);
     v("producer", self.producer);
     v("previous", self.previous);
@@ -77,8 +75,7 @@ struct Additions {
   std::vector<GroupId> partitions = {};
   std::vector<std::string> groups = {};
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("id", self.id);
     v("number", self.number);
     v("partitions", self.partitions);
@@ -92,10 +89,7 @@ struct Expiry {
 
   std::string id;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("id", self.id);
-  }
+  static void Fields(auto& self, auto& v) { v("id", self.id); }
   friend bool operator==(const Expiry&, const Expiry&) = default;
 };
 
@@ -106,8 +100,7 @@ struct NewCoordinator {
   int32_t node = 0;
   int32_t term = 0;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("node", self.node);
     v("term", self.term);
   }

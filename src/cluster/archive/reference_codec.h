@@ -19,8 +19,7 @@ struct LoadRequest {
   int32_t digest = 0;
   bool throttled = false;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("term", self.term);
     v("prev_index", self.prev_index);
@@ -36,10 +35,7 @@ struct LoadRequest {
 struct LoadAnswer {
   int8_t result = 0;  // a consensus::ReferenceResult
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("result", self.result);
-  }
+  static void Fields(auto& self, auto& v) { v("result", self.result); }
 };
 
 }  // namespace cairn::cluster

@@ -14,8 +14,7 @@ struct FormRequest {
   std::string address;
   bool wants_vote = false;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("node", self.node);
     v("address", self.address);
     v("wants_vote", self.wants_vote);
@@ -29,8 +28,7 @@ struct FormAnswer {
   bool votes = false;
   std::vector<std::string> addresses = {};  // of the other new nodes that it knows
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("node", self.node);
     v("knows_cluster", self.knows_cluster);
     v("expect", self.expect);

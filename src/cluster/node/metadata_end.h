@@ -12,10 +12,7 @@ class NodeCore;
 struct MetadataEnd {
   Offset offset;  // compare it with MetadataView::applied
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("offset", self.offset);
-  }
+  static void Fields(auto& self, auto& v) { v("offset", self.offset); }
 };
 
 namespace calls {

@@ -15,8 +15,7 @@ struct CommitRequest {
   Term term;            // a controller of another term rejects the request
   std::string command;  // as JSON
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("request_id", self.request_id);
     v("term", self.term);
     v("command", self.command);

@@ -13,8 +13,7 @@ struct Sum {
   Offset total;
   kafka::Tagged<NodeId> from = {};
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("total", self.total);
     v("from", self.from, kafka::FieldRule().Tag(0));
   }
@@ -23,10 +22,7 @@ struct Sum {
 struct OldSum {
   Offset total;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("total", self.total);
-  }
+  static void Fields(auto& self, auto& v) { v("total", self.total); }
 };
 using Increment = PeerCall<60, Sum, Sum, 1'000>;
 using OldIncrement = PeerCall<60, OldSum, OldSum, 1'000>;

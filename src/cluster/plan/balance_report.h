@@ -23,10 +23,7 @@ inline constexpr size_t kMaxReportedMoves = 20'000;
 struct BalanceRequest {
   bool preview = false;  // also plan the moves to come
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("preview", self.preview);
-  }
+  static void Fields(auto& self, auto& v) { v("preview", self.preview); }
 };
 
 struct BalanceReport {
@@ -36,8 +33,7 @@ struct BalanceReport {
     uint64_t bytes = 0;
     int32_t disk_percent = -1;  // -1: unknown
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("replicas", self.replicas);
       v("leaders", self.leaders);
       v("bytes", self.bytes);
@@ -50,8 +46,7 @@ struct BalanceReport {
     Load now = {};
     Load after = {};  // the moves under way and the planned ones
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("id", self.id);
       v("not_leading", self.not_leading);
       v("now", self.now);
@@ -71,8 +66,7 @@ struct BalanceReport {
     uint64_t bytes_left = 0;
     uint64_t bytes_per_second = 0;  // since it began; 0: unknown
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("group", self.group);
       v("from", self.from);
       v("to", self.to);
@@ -93,8 +87,7 @@ struct BalanceReport {
     int64_t without_space = 0;   // replicas that no other disk can take
     uint64_t missing_bytes = 0;  // the size of the latter
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("node", self.node);
       v("without_node", self.without_node);
       v("without_space", self.without_space);
@@ -106,8 +99,7 @@ struct BalanceReport {
     std::vector<NodeId> unstable;     // active nodes that neither give nor take replicas now
     std::vector<Exposure> exposures;  // of all active nodes; only in a preview
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("unstable", self.unstable);
       v("exposures", self.exposures);
     }
@@ -121,8 +113,7 @@ struct BalanceReport {
   bool truncated = false;               // there are more moves than the lists hold
   kafka::Tagged<Outlook> outlook = {};  // absent before 0.5
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("waits_for", self.waits_for);
     v("hold_left_ms", self.hold_left_ms);
     v("nodes", self.nodes);

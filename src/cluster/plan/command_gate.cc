@@ -14,12 +14,11 @@ Feature FeatureOf(const broker::TopicSetting& setting) {
                                     : Feature{setting.since.level, setting.name};
 }
 
-constexpr Feature kMirrorScopes{6, "stored scopes of mirrors"};
-
 // A setting with its built-in default needs nothing: older nodes behave that way.
 Feature FeatureOf(const broker::TopicSettings& settings) {
   Feature needed = feature::kEveryRelease;
-  if (settings.mirror) needed = settings.mirror->scope == 0 ? feature::kMirror : kMirrorScopes;
+  if (settings.mirror)
+    needed = settings.mirror->scope == 0 ? feature::kMirror : feature::kMirrorScopes;
   if (broker::NeedsVersion4(settings)) needed = Newer(needed, feature::kBatchRules);
   if (broker::HasRegistryConfig(settings) || broker::SchemaRulesOf(settings).any()) {
     needed = Newer(needed, feature::kSchemaRegistry);

@@ -74,6 +74,7 @@ inline constexpr Feature kManagedQueues{6, "declaring, pausing, purging or redri
 inline constexpr Feature kConcurrentArchiveDeletion{6, "deleting archived objects concurrently"};
 inline constexpr Feature kRetiredRecoveries{6, "retiring completed recoveries"};
 inline constexpr Feature kLossGaps{6, "a gap after an accepted loss"};
+inline constexpr Feature kMirrorScopes{6, "stored scopes of mirrors"};
 }  // namespace feature
 
 // The feature with the higher level; `a` if the levels are equal.

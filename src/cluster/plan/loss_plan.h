@@ -35,8 +35,7 @@ struct ReplicaEnd {
   // Later entries may be uncommitted, and a lost leader may have replaced them.
   kafka::Tagged<int64_t> committed_end = {};
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("last_term", self.last.term);
     v("last_index", self.last.index);
@@ -53,10 +52,7 @@ struct ReplicaEnd {
 struct ReplicaEnds {
   std::vector<ReplicaEnd> replicas;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("replicas", self.replicas);
-  }
+  static void Fields(auto& self, auto& v) { v("replicas", self.replicas); }
 };
 
 // What the operator has chosen for a loss (docs/adr/0063).

@@ -23,8 +23,7 @@ struct ReachReport {
     std::string address;  // "host:port" where the sender looks for the node
     int64_t for_ms = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("node", self.node);
       v("fault", self.fault);
       v("address", self.address);
@@ -33,10 +32,7 @@ struct ReachReport {
   };
   std::vector<Link> links;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("links", self.links);
-  }
+  static void Fields(auto& self, auto& v) { v("links", self.links); }
 };
 
 // More are told when these are mended.

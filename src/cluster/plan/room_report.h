@@ -15,8 +15,7 @@ struct DiskReport {
   uint64_t replica_bytes = 0;  // of all logs on it, at the same moment
   int64_t sync_ms = -1;        // the median of the last test writes; -1: too few yet
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("used_bytes", self.used_bytes);
     v("replica_bytes", self.replica_bytes);
     v("sync_ms", self.sync_ms);
@@ -28,8 +27,7 @@ struct RoomReport {
     GroupId group;
     uint64_t bytes = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("group", self.group);
       v("bytes", self.bytes);
     }
@@ -38,8 +36,7 @@ struct RoomReport {
   std::vector<Log> logs = {};
   kafka::Tagged<DiskReport> disk = {};  // absent before 0.4
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("free_bytes", self.free_bytes);
     v("logs", self.logs);
     v("disk", self.disk, kafka::FieldRule().Tag(0));

@@ -15,8 +15,7 @@ struct UsageReport {
     std::string prefix;
     uint64_t bytes = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("prefix", self.prefix);
       v("bytes", self.bytes);
     }
@@ -26,8 +25,7 @@ struct UsageReport {
     Term term;
     uint64_t bytes = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("group", self.group);
       v("term", self.term);
       v("bytes", self.bytes);
@@ -38,8 +36,7 @@ struct UsageReport {
   // The partitions that `topics` sums up. Release 0.4 sends and reads only the sums.
   kafka::Tagged<std::vector<Partition>> partitions = {};
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("topics", self.topics);
     v("groups", self.groups);
     v("partitions", self.partitions, kafka::FieldRule().Tag(0));

@@ -39,8 +39,7 @@ struct ReadRequest {
   int32_t wait_ms = 0;                 // how long to wait for the first batch
   kafka::Tagged<bool> committed = {};  // as broker::Isolation::kCommitted
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("await_end", self.await_end);
     v("barrier", self.barrier);

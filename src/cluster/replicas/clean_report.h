@@ -16,8 +16,7 @@ struct CleanReport {
     // The index of the configuration that the leader has named; 0: none yet.
     Index configuration;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("group", self.group);
       v("clean", self.clean);
       v("empty", self.empty);
@@ -26,10 +25,7 @@ struct CleanReport {
   };
   std::vector<Log> logs;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("logs", self.logs);
-  }
+  static void Fields(auto& self, auto& v) { v("logs", self.logs); }
 };
 
 // Covers the groups that the answering node leads and whose members are not changing.
@@ -41,8 +37,7 @@ struct CleanAnswer {
     Offset mark;          // every member is clean up to here
     Offset archived;      // the archive has the records before this offset
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("group", self.group);
       v("configuration", self.configuration);
       v("member", self.member);
@@ -52,10 +47,7 @@ struct CleanAnswer {
   };
   std::vector<Log> logs;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
-    v("logs", self.logs);
-  }
+  static void Fields(auto& self, auto& v) { v("logs", self.logs); }
 };
 
 }  // namespace cairn::cluster

@@ -19,8 +19,7 @@ struct LagReport {
 
     friend bool operator==(const Replica&, const Replica&) = default;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("group", self.group);
       v("node", self.node);
     }
@@ -30,8 +29,7 @@ struct LagReport {
 
   friend bool operator==(const LagReport&, const LagReport&) = default;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("replicas", self.replicas);
     v("disk_trouble", self.disk_trouble);
   }

@@ -106,7 +106,6 @@ class SimNetwork {
   // Streams that are open at either end.
   size_t open_streams() const;
   // Of all streams.
-  uint64_t delivered_bytes() const { return delivered_bytes_; }
 
  private:
   class Host;
@@ -152,7 +151,6 @@ class SimNetwork {
   std::map<std::string, SlowLink> slow_links_;  // by host
   uint64_t next_stream_ = 1;
   std::map<uint64_t, std::weak_ptr<Stream>> streams_;  // in the order of their making
-  uint64_t delivered_bytes_ = 0;
   struct BoundDatagram {
     std::shared_ptr<Host> host;
     SimDatagramSocket* socket;

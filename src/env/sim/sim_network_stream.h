@@ -326,7 +326,6 @@ class SimNetwork::Stream : public std::enable_shared_from_this<Stream> {
         ResetFrom(1 - side, "reset by chance");
         break;
       } else {
-        net_.delivered_bytes_ += segment.bytes.size();
         to.arrived_bytes += segment.bytes.size();
         to.arrived.push_back(std::move(segment.bytes));
       }

@@ -40,8 +40,7 @@ struct SharePartition {
   base::Uuid topic_id;
   int32_t partition = 0;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("topic", self.topic);
     v("topic_id", self.topic_id);
     v("partition", self.partition);
@@ -61,8 +60,7 @@ struct AckRange {
   kafka::Tagged<std::string> error = {};  // of a single job, for its dead letter
   kafka::Tagged<bool> uncounted = {};     // a release that undoes the delivery
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("first", self.first);
     v("end", self.end);
     v("type", self.type);
@@ -78,8 +76,7 @@ struct AckSet {
   int32_t partition = 0;  // an index into the partitions of the request
   std::vector<AckRange> ranges;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("partition", self.partition);
     v("ranges", self.ranges);
   }
@@ -92,8 +89,7 @@ struct ShareGrant {
   int64_t end = 0;
   int16_t deliveries = 0;  // including this one
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("partition", self.partition);
     v("first", self.first);
     v("end", self.end);
@@ -106,8 +102,7 @@ struct LongestWait {
   int64_t age_ms = 0;  // when it is due
   int64_t due_ms = 0;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("age_ms", self.age_ms);
     v("due_ms", self.due_ms);
   }
@@ -130,8 +125,7 @@ struct ReadNote {
   kafka::Tagged<std::vector<int64_t>> due_ms = {};  // the Unix time of each offset
   kafka::Tagged<LongestWait> longest = {};
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("partition", self.partition);
     v("ticket", self.ticket);
     v("first", self.first);

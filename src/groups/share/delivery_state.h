@@ -35,8 +35,7 @@ struct LockHolder {
   int64_t session = 0;   // 0: a worker of cairn's own API, which has none
   int64_t since_ms = 0;  // of its fetch; not stored
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("worker", self.worker);
     v("node", self.node);
     v("run", self.run);

@@ -17,8 +17,7 @@ struct LetterAuthor {
   std::vector<std::string> principals;
   std::vector<std::string> topics;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("subject", self.subject);
     v("address", self.address);
     v("principals", self.principals);

@@ -52,8 +52,7 @@ struct QueuePartition {
   // Requires a known lag.
   int64_t available() const { return lag - acquired - delayed - failed; }
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("topic", self.topic);
     v("topic_id", self.topic_id);
     v("partition", self.partition);
@@ -79,8 +78,7 @@ struct QueueReport {
   // Only on the coordinator's node.
   JobOutcomes outcomes = {};
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("partitions", self.partitions);
     v("dead_letter_error", self.dead_letter_error);
     v("paused", self.paused, kafka::FieldRule().Tag(0));

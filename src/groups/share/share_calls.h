@@ -18,8 +18,7 @@ struct ShareStep {
     int64_t end = 0;        // of the readable records
     int16_t spread = 1;     // offsets for each record, in a sparse log
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("partition", self.partition);
       v("end", self.end);
       v("spread", self.spread);
@@ -33,8 +32,7 @@ struct ShareStep {
   int32_t max_records = 0;
   std::vector<Source> sources = {};  // in order of preference
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("worker", self.worker);
     v("session", self.session);
     v("acks", self.acks);
@@ -51,8 +49,7 @@ struct ShareExchangeAnswer {
     std::vector<ShareGrant> grants;
     kafka::Tagged<bool> held_back = {};  // the offers are not for this worker now
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("ack_errors", self.ack_errors);
       v("grants", self.grants);
       v("held_back", self.held_back, kafka::FieldRule().Tag(0));
@@ -63,8 +60,7 @@ struct ShareExchangeAnswer {
     ErrorCode error = ErrorCode::kNone;
     int64_t offer = kNoOffer;  // the lowest offset that another fetch could get
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("error", self.error);
       v("offer", self.offer);
     }
@@ -75,8 +71,7 @@ struct ShareExchangeAnswer {
   std::vector<Step> steps = {};
   std::vector<Partition> partitions = {};
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("lock_ms", self.lock_ms);
     v("steps", self.steps);
@@ -100,8 +95,7 @@ struct ShareExchangeCall {
   std::vector<ShareStep> steps = {};
   bool node_stops = false;  // all its sessions end
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("node", self.node);
     v("run", self.run);
@@ -120,8 +114,7 @@ struct ShareWatchAnswer {
     SharePartition id;
     int64_t offer = 0;
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("id", self.id);
       v("offer", self.offer);
     }
@@ -131,8 +124,7 @@ struct ShareWatchAnswer {
   int64_t version = 0;
   std::vector<Offer> lowered = {};
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("incarnation", self.incarnation);
     v("version", self.version);
@@ -153,8 +145,7 @@ struct ShareWatchCall {
   int64_t version = 0;
   bool has_idle_workers = false;  // that are not members; the group is then in use
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("node", self.node);
     v("incarnation", self.incarnation);
@@ -167,8 +158,7 @@ struct QueueControlAnswer {
   ErrorCode error = ErrorCode::kNone;
   std::string redriven = {};  // of kReadRedriven, as base::SpansText
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("redriven", self.redriven);
   }
@@ -190,8 +180,7 @@ struct QueueControlCall {
     SharePartition id;
     base::OffsetSpans offsets = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("id", self.id);
       v("offsets", self.offsets);
     }
@@ -201,8 +190,7 @@ struct QueueControlCall {
   base::PoolUser user = {};
   std::vector<Part> parts = {};
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("action", self.action);
     v("user", self.user);

@@ -29,8 +29,7 @@ struct ShareGroupRecord {
   int32_t epoch = 0;
 
   static ShareRecordKind kind() { return ShareRecordKind::kGroup; }
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("epoch", self.epoch);
   }
@@ -46,8 +45,7 @@ struct ShareMemberRecord {
 
   static ShareRecordKind kind() { return ShareRecordKind::kMember; }
   size_t size_bytes() const;
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("id", self.id);
     v("client_id", self.client_id);
@@ -63,8 +61,7 @@ struct ShareMemberGoneRecord {
   std::string id;
 
   static ShareRecordKind kind() { return ShareRecordKind::kMemberGone; }
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("id", self.id);
   }
@@ -82,8 +79,7 @@ struct QueueHeader {
   // It is of the dead-letter topic, and its finished offsets were redriven. Workers get none.
   kafka::Tagged<bool> holds_letters = {};
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("topic", self.id.topic);
     v("partition", self.id.partition);
     v("topic_id", self.id.topic_id);
@@ -109,8 +105,7 @@ struct DeliveriesRecord {
     int32_t delay_ms = 0;
     kafka::Tagged<std::string> error = {};
 
-    template <typename Self, typename Visitor>
-    static void Fields(Self& self, Visitor& v) {
+    static void Fields(auto& self, auto& v) {
       v("first", self.first);
       v("size", self.size);
       v("state", self.state);
@@ -137,8 +132,7 @@ struct DeliveriesRecord {
   // Delays end at Unix times there.
   void ApplyTo(DeliveryState& state) const;
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("header", self.header);
     v("next", self.next);

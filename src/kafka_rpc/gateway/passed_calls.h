@@ -23,8 +23,7 @@ struct PassedRequest {
   kafka::Bytes frame;        // with its length
   kafka::Tagged<std::vector<std::string>> principals = {};
 
-  template <typename Self, typename Visitor>
-  static void Fields(Self& self, Visitor& v) {
+  static void Fields(auto& self, auto& v) {
     v("subject", self.subject);
     v("address", self.address);
     v("frame", self.frame);
