@@ -367,10 +367,4 @@ void ChainReader::Fail(Offset first, Offset end, const absl::Status& status) {
   for (const Query& query : wanted_) fail(query);
 }
 
-;
-opened_.clear();
-const base::MutexLock lock(mutex_);
-range_.reset();
-}
-
 }  // namespace cairn::archive
