@@ -219,6 +219,15 @@ TEST(GuardsTest, G14ACandidateWithoutVotesDoesNotRaiseItsTermForEver) {
   });
 }
 
+TEST(CampaignTest, KeepsAnElectionWhoseVotesWaitForSlowDisks) {
+  LoneCore node(1, StateOf(1, Voters({1, 2, 3})), Guards());
+  node.WaitForElection();
+  node.Receive(2, RequestVoteResult{Term(2), true, true});
+  node.core().Campaign(node.now_ms());
+  node.Receive(2, RequestVoteResult{Term(2), true, false});
+  EXPECT_EQ(node.core().state(), RaftState::kLeader);
+}
+
 TEST(GuardsTest, G15OnlyTheLastOfTwoConfigurationsIsRolledBack) {
   ExpectNeeds(&Guards::commit_before_next_change, [](const Guards& guards) -> AssertionResult {
     LoneCore node(3, StateOf(1, Voters({1, 2, 3})), guards);

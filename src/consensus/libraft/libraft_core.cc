@@ -125,6 +125,8 @@ void LibraftCore::Campaign(int64_t now_ms) {
   Advance(now_ms);
   if (raft_.state == RAFT_LEADER || leader().value() != 0) return;
   if (!configuration().IsVoter(options_.self)) return;
+  // The votes may only be waiting for slow disks, and a new round would discard them.
+  if (raft_.state == RAFT_CANDIDATE && !raft_.candidate_state.in_pre_vote) return;
   EndElectionRound();
   Tick(now_ms);
 }
