@@ -76,13 +76,13 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
   }
 
   void LookSoon() {
-    if (workers_.Submit([self = shared_from_this()] { self->Look(); })) return;
+    if (workers_.Submit([self = shared_from_this()] { self->Attempt(); })) return;
     Finish(TooManyReads());
   }
 
   // ---- on a worker ----
 
-  void Look() {
+  void Attempt() {
     if (IsCancelled()) return Finish(absl::CancelledError("the read was cancelled"));
     // Check this before the read, so that the read meets the end that a leader has confirmed.
     const bool end_is_open = until_.at_end == ReadUntil::AtEnd::kConfirm && !end_confirmed_ &&

@@ -26,17 +26,17 @@ void WaitingReaders::Tell(Id id, const absl::Status& status) {
 }
 
 void WaitingReaders::TellUpTo(Id last, const absl::Status& status) {
-  std::vector<Partition::Ready> told;
+  std::vector<Partition::Ready> notified;
   for (auto it = readers_.begin(); it != readers_.end();) {
     if (it->first.second > last) {
       ++it;
       continue;
     }
     offsets_.erase(it->first.second);
-    told.push_back(std::move(it->second));
+    notified.push_back(std::move(it->second));
     it = readers_.erase(it);
   }
-  for (Partition::Ready& ready : told) ready(status);
+  for (Partition::Ready& ready : notified) ready(status);
 }
 
 void WaitingReaders::Drop() {

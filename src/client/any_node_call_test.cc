@@ -49,9 +49,9 @@ TEST(AnyNodeCallTest, WaitsForABrokerThatIsStillStarting) {
   ClosedPort port;
   const auto client = Client::Create({.address = port.address(), .timeout_ms = 600'000}).value();
   std::optional<ScriptedBroker> broker;
-  int told = 0;
+  int notified = 0;
   client->OnWaiting([&](const absl::Status& why) {
-    ++told;
+    ++notified;
     EXPECT_THAT(std::string(why.message()), HasSubstr(port.address()));
     port.LetGo();
     broker.emplace([](int, const logapi::v1::ProduceRequest&) { return ScriptedBroker::Act(); }, 1,
@@ -59,7 +59,7 @@ TEST(AnyNodeCallTest, WaitsForABrokerThatIsStillStarting) {
   });
   const auto topic = Admin(client).DescribeTopic("t");
   ASSERT_TRUE(topic.ok()) << topic.status();
-  EXPECT_EQ(told, 1);
+  EXPECT_EQ(notified, 1);
 }
 
 TEST(AnyNodeCallTest, WaitsNoLongerThanTheCallMayTake) {

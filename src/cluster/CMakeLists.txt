@@ -1,15 +1,15 @@
 cairn_layer(cluster
   SOURCES archive/archive_reads.cc archive/archive_service.cc coordination/coordinator_router.cc node/node.cc node/node_core.cc node/node_partition.cc
           node/partition_routes.cc node/metadata_end.cc node/peer_handler.cc peers/greeter.cc peers/peers.cc peers/peer_span.cc
-          peers/produce_codec.cc peers/reach_watch.cc reads/read_codec.cc reads/read_desk.cc reads/remote_log.cc
+          peers/produce_codec.cc peers/reach_watch.cc reads/read_codec.cc reads/read_service.cc reads/remote_log.cc
           replicas/arranger.cc replicas/compaction_marks.cc replicas/compaction_state.cc replicas/compactor.cc
           replicas/entries_codec.cc replicas/repairer.cc quota/client_quotas.cc quota/shared_pools.cc quota/storage_quotas.cc
   COLD archive/archive_loader.cc node/archive_references.cc plan/drain_warnings.cc plan/lost_majority.cc replicas/lag_table.cc
        archive/archive_report.cc archive/archive_status.cc archive/disk_trimmer.cc archive/topic_list_writer.cc archive/topic_registrar.cc
        membership/formation.cc membership/gossip_files.cc membership/gossip_membership.cc membership/join_schedule.cc membership/joiner.cc
-       metadata/controller.cc metadata/metadata_gate.cc metadata/metadata_snapshot.cc node/clock_desk.cc node/commands.cc node/pending_commands.cc plan/command_steps.cc plan/command_gate.cc plan/cluster_settings.cc node/health_check.cc
-       node/joining.cc node/leadership.cc node/repair_desk.cc node/reports.cc node/shortage_teller.cc node/standing.cc
-       node/node_alter_topic.cc node/topics.cc peers/peer_payloads.cc plan/apply.cc plan/bonds.cc plan/clock_judgement.cc plan/cluster_report.cc
+       metadata/controller.cc metadata/metadata_gate.cc metadata/metadata_snapshot.cc node/clock_service.cc node/commands.cc node/pending_commands.cc plan/command_steps.cc plan/command_gate.cc plan/cluster_settings.cc node/health_check.cc
+       node/joining.cc node/leadership.cc node/repair_service.cc node/reports.cc node/shortage_reporter.cc node/registration.cc
+       node/node_alter_topic.cc node/topics.cc peers/peer_payloads.cc plan/apply.cc plan/memberships.cc plan/clock_judgement.cc plan/cluster_report.cc
        plan/codec_parts.cc plan/command_codec.cc plan/controller_target.cc plan/group_report.cc plan/json_fields.cc
        plan/features.cc plan/metadata.cc plan/metadata_codec.cc plan/network_faults.cc plan/next_step.cc plan/placement.cc
        node/reassignments.cc plan/balance.cc plan/balance_commands.cc plan/balance_model.cc plan/balance_report.cc plan/leader_balance.cc
@@ -19,7 +19,7 @@ cairn_layer(cluster
        plan/disk_space.cc plan/partition_totals.cc plan/reconcile_quorums.cc plan/recovery_commands.cc plan/voter_notes.cc
        node/first_copies.cc upkeep/group_keeper.cc
        plan/stop_check.cc plan/user_commands.cc plan/validate.cc replicas/recovery.cc replicas/retention.cc upkeep/clock_watch.cc
-       upkeep/disk_watch.cc upkeep/foreseen.cc upkeep/led_groups.cc upkeep/shortages.cc upkeep/supervisor.cc upkeep/supervisor_groups.cc
+       upkeep/disk_watch.cc upkeep/projected_metadata.cc upkeep/led_groups.cc upkeep/shortages.cc upkeep/supervisor.cc upkeep/supervisor_groups.cc
   DEPENDS cairn::archive cairn::broker cairn::consensus cairn::gossip cairn::kafka cairn::security cairn::base cairn::json)
 cairn_test(cluster OPTIMIZED
   SOURCES archive/archive_report_test.cc archive/archive_status_test.cc archive/topic_list_writer_test.cc replicas/compaction_marks_test.cc replicas/compaction_state_test.cc replicas/entries_codec_test.cc

@@ -23,7 +23,7 @@ namespace cairn::groups {
 using kafka::ErrorCode;
 
 inline constexpr int64_t kNsPerMs = 1'000'000;
-// Of AnyGroup::next_look_ns().
+// Of AnyGroup::next_poll_ns().
 inline constexpr int64_t kNever = std::numeric_limits<int64_t>::max();
 
 // The sender of a request: a member's id and, for a static member, its instance.
@@ -154,9 +154,9 @@ class AnyGroup {
   // Answers all waiting requests with `error`.
   virtual void Dismiss(ErrorCode error) = 0;
 
-  // Drops members that are silent or late. Call it at next_look_ns().
-  virtual void Look(int64_t now_ns) = 0;
-  virtual int64_t next_look_ns() const = 0;
+  // Drops members that are silent or late. Call it at next_poll_ns().
+  virtual void Poll(int64_t now_ns) = 0;
+  virtual int64_t next_poll_ns() const = 0;
 
   // ---- for kinds whose members know topics only by name ----
   // Starts a rebalance if a subscribed topic was deleted and created again.

@@ -409,9 +409,9 @@ void ConsumerGroup::Remove(const std::string& id) {
   members_.erase(known);
 }
 
-void ConsumerGroup::Look(int64_t now_ns) {
+void ConsumerGroup::Poll(int64_t now_ns) {
   std::vector<std::string> out;
-  next_look_ns_ = kNever;
+  next_poll_ns_ = kNever;
   for (const auto& [id, member] : members_) {
     const bool is_late = member.has_deadline() && member.revoke_by_ns <= now_ns;
     if (member.expires_ns <= now_ns || is_late) {

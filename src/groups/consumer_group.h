@@ -134,8 +134,8 @@ class ConsumerGroup final : public AnyGroup {
   // target.
   std::optional<GroupRecord> Downgrade() const override;
 
-  void Look(int64_t now_ns) override;
-  int64_t next_look_ns() const override { return next_look_ns_; }
+  void Poll(int64_t now_ns) override;
+  int64_t next_poll_ns() const override { return next_poll_ns_; }
   void Dismiss(ErrorCode error) override;
 
   GroupKind kind() const override { return GroupKind::kConsumer; }
@@ -178,7 +178,7 @@ class ConsumerGroup final : public AnyGroup {
   int32_t Setting(const cluster::GroupSetting& setting) const;
   void Renew(Member& member, int64_t now_ns);
   void Change(const Member& member) { changed_.insert(member.stored.id); }
-  void LookAt(int64_t ns) { next_look_ns_ = next_look_ns_ < ns ? next_look_ns_ : ns; }
+  void LookAt(int64_t ns) { next_poll_ns_ = next_poll_ns_ < ns ? next_poll_ns_ : ns; }
   // `done` runs when all changes so far are stored.
   void Save(absl::AnyInvocable<void(ErrorCode error)> done);
 
@@ -195,7 +195,7 @@ class ConsumerGroup final : public AnyGroup {
   std::map<std::string, std::optional<KnownTopic>> topics_;  // subscribed topics, by name
   int64_t topics_version_ = -1;                              // of the catalog
   std::set<std::string> changed_;                            // members, since the last Save
-  int64_t next_look_ns_ = kNever;
+  int64_t next_poll_ns_ = kNever;
 
   int64_t saves_begun_ = 0;
   int64_t saves_done_ = 0;

@@ -69,7 +69,7 @@ struct Consumer {
   std::string regex;
   int32_t epoch = kJoins;
   Places owned;
-  Places told;
+  Places reported;
   bool tells_all = true;
   int beats = 0;  // answers to earlier heartbeats are ignored
   int heartbeat_ms = 0;
@@ -113,13 +113,13 @@ class ConsumerGroupTest : public testing::Test {
       beat.topics = client.topics;
       if (!client.regex.empty()) beat.regex = client.regex;
     }
-    if (client.tells_all || client.owned != client.told) beat.owned = client.owned;
+    if (client.tells_all || client.owned != client.reported) beat.owned = client.owned;
     return beat;
   }
   // `is_heard`: whether the answer reaches the client.
   void Beat(Consumer& client, bool is_heard = true) {
     ConsumerBeat beat = BeatOf(client);
-    client.told = client.owned;
+    client.reported = client.owned;
     client.tells_all = true;  // until there is an answer
     group_->Beat(std::move(beat), now_ns_,
                  [this, &client, id = client.id, turn = ++client.beats, is_heard,
@@ -200,9 +200,9 @@ TEST_F(ConsumerGroupTest, SilentAndLateMembersLoseTheirPlace) {
   Beat(first);
   now_ns_ += 40'000 * kNsPerMs;
   Beat(second);
-  EXPECT_EQ(group_->next_look_ns(), 1 + kConsumerSessionMs * kNsPerMs);
-  now_ns_ = group_->next_look_ns();
-  group_->Look(now_ns_);
+  EXPECT_EQ(group_->next_poll_ns(), 1 + kConsumerSessionMs * kNsPerMs);
+  now_ns_ = group_->next_poll_ns();
+  group_->Poll(now_ns_);
   Beat(second);
   EXPECT_THAT(second.owned, SizeIs(6));
 
@@ -214,7 +214,7 @@ TEST_F(ConsumerGroupTest, SilentAndLateMembersLoseTheirPlace) {
     ConsumerBeat beat{.who = {.member = "b", .generation = second.epoch}};
     group_->Beat(std::move(beat), now_ns_, [](const ConsumerAnswer& /*answer*/) {});
     Beat(first);
-    group_->Look(now_ns_);
+    group_->Poll(now_ns_);
   }
   Beat(second);
   EXPECT_EQ(second.error, ErrorCode::kUnknownMember);
@@ -349,8 +349,8 @@ TEST_F(MixedGroupTest, AClassicMemberThatDoesNotRejoinIsRemoved) {
   Beat(consumer);
   EXPECT_EQ(Heartbeat(), ErrorCode::kRebalanceInProgress);
   now_ns_ += 10'000 * kNsPerMs;
-  EXPECT_LE(group_->next_look_ns(), now_ns_);
-  group_->Look(now_ns_);
+  EXPECT_LE(group_->next_poll_ns(), now_ns_);
+  group_->Poll(now_ns_);
   EXPECT_EQ(Heartbeat(), ErrorCode::kUnknownMember);
   Beat(consumer);
   EXPECT_THAT(consumer.owned, SizeIs(6));
@@ -413,7 +413,7 @@ class ManyLivesTest : public ConsumerGroupTest, public testing::WithParamInterfa
         client.tells_all = true;
         break;
       case 5:
-        group_->Look(now_ns_);
+        group_->Poll(now_ns_);
         break;
       default:
         Beat(client, random_.Chance(850));
@@ -453,7 +453,7 @@ TEST_P(ManyLivesTest, NoPartitionHasTwoReadersAndInTheEndEachHasOne) {
   // The group notices the members that are gone.
   for (int i = 0; i < 30; ++i) {
     now_ns_ += 3'000 * kNsPerMs;
-    group_->Look(now_ns_);
+    group_->Poll(now_ns_);
     for (Consumer& client : clients) Beat(client);
     CheckThatNobodySharesAPartition(clients);
   }
@@ -505,8 +505,8 @@ TEST_F(ConsumerGroupTest, ASessionLastsAsLongAsTheGroupsSettingSays) {
   };
   Consumer first{.id = "a"};
   Beat(first);
-  EXPECT_EQ(group_->next_look_ns(), now_ns_ + 7'000 * kNsPerMs);
-  group_->Look(group_->next_look_ns());
+  EXPECT_EQ(group_->next_poll_ns(), now_ns_ + 7'000 * kNsPerMs);
+  group_->Poll(group_->next_poll_ns());
   EXPECT_FALSE(group_->has_members());
 }
 

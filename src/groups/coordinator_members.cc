@@ -116,7 +116,7 @@ std::shared_ptr<Coordinator::Live> Coordinator::FindLive(const std::string& grou
 
 // A group's next look comes later with each sign of life: its timer finds that out when it ends.
 void Coordinator::Schedule(const std::shared_ptr<Live>& live) {
-  const int64_t next_ns = live->group->next_look_ns();
+  const int64_t next_ns = live->group->next_poll_ns();
   if (next_ns >= live->timer_ns) return;
   dependencies_.executor.Cancel(live->timer);
   live->timer_ns = next_ns;
@@ -125,7 +125,7 @@ void Coordinator::Schedule(const std::shared_ptr<Live>& live) {
         live->timer_ns = kNever;
         if (self->ended()) return;
         AnyGroup& group = *live->group;
-        group.Look(self->now_ns());
+        group.Poll(self->now_ns());
         self->Schedule(live);
         self->DropIfUnused(*live);
       });

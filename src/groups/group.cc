@@ -39,7 +39,7 @@ Group::Group(std::string id, const GroupOptions& options, GroupStore& store, env
       options_(options),
       store_(store),
       random_(random),
-      next_look_ns_(kNever) {}
+      next_poll_ns_(kNever) {}
 
 Group::Group(const GroupRecord& stored, const GroupOptions& options, GroupStore& store,
              env::Random& random, int64_t now_ns)
@@ -438,7 +438,7 @@ void Group::GoOnWithout(int64_t now_ns) {
   TryToComplete(now_ns);
 }
 
-void Group::Look(int64_t now_ns) {
+void Group::Poll(int64_t now_ns) {
   std::erase_if(expected_ns_, [&](const auto& one) { return one.second <= now_ns; });
   std::vector<std::string> gone;
   for (const auto& [id, member] : members_) {
@@ -461,7 +461,7 @@ void Group::Look(int64_t now_ns) {
 
   // A deadline that has passed by now is waiting for the disk.
   if (deadline_ns_ <= now_ns) deadline_ns_ = now_ns + kMinRebalanceMs * kNsPerMs;
-  next_look_ns_ =
+  next_poll_ns_ =
       state_ == GroupState::kPreparing || state_ == GroupState::kCompleting ? deadline_ns_ : kNever;
   for (const auto& [id, expires_ns] : expected_ns_) LookAt(expires_ns);
   for (const auto& [id, member] : members_) {

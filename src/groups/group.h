@@ -81,8 +81,8 @@ class Group final : public AnyGroup {
     shared_topics_.Sift(offsets);
   }
 
-  void Look(int64_t now_ns) override;
-  int64_t next_look_ns() const override { return next_look_ns_; }
+  void Poll(int64_t now_ns) override;
+  int64_t next_poll_ns() const override { return next_poll_ns_; }
 
   GroupKind kind() const override { return GroupKind::kClassic; }
   const std::string& id() const override { return id_; }
@@ -112,7 +112,7 @@ class Group final : public AnyGroup {
   bool HasRoomFor(const JoinRequest& request) const;
   std::string ChooseProtocol() const;
   int64_t LongestRebalanceNs() const;
-  void LookAt(int64_t ns) { next_look_ns_ = next_look_ns_ < ns ? next_look_ns_ : ns; }
+  void LookAt(int64_t ns) { next_poll_ns_ = next_poll_ns_ < ns ? next_poll_ns_ : ns; }
   void Renew(Member& member, int64_t now_ns);
 
   void JoinNew(JoinRequest request, int64_t now_ns, JoinDone done);
@@ -151,7 +151,7 @@ class Group final : public AnyGroup {
   int64_t latest_ns_ = 0;           // the latest end of a new group's initial wait
   bool initial_ = false;            // the group was empty until now
   bool newcomers_ = false;          // a member has joined since the last Look
-  int64_t next_look_ns_ = 0;
+  int64_t next_poll_ns_ = 0;
   SharedTopics shared_topics_;
 };
 

@@ -1,7 +1,7 @@
 // GroupClient: asks whoever coordinates consumer groups, on this node or on another.
 //
-// Sits between the services of clients, which have checked what the caller may, and call_desk.h on
-// the coordinator's node.
+// Sits between the services of clients, which have checked what the caller may, and group_service.h
+// on the coordinator's node.
 #pragma once
 
 #include <cstdint>

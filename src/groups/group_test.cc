@@ -76,8 +76,8 @@ class GroupTest : public testing::Test {
   std::string a_id() { return first_id_.empty() ? first_id_ = joined_["a"].member : first_id_; }
   void Pass(int64_t ms) {
     for (const int64_t until = now_ns_ + ms * kNsPerMs; now_ns_ < until;) {
-      now_ns_ = std::min(until, std::max(now_ns_ + 1, group_.next_look_ns()));
-      group_.Look(now_ns_);
+      now_ns_ = std::min(until, std::max(now_ns_ + 1, group_.next_poll_ns()));
+      group_.Poll(now_ns_);
     }
   }
 
@@ -206,7 +206,7 @@ TEST_F(GroupTest, GoesOnAfterItWasReadFromTheLog) {
   Group next(store_.stored, options_, store_, random_, now_ns_);
   EXPECT_EQ(next.state(), GroupState::kStable);
   EXPECT_EQ(next.Heartbeat(RefOf("b"), now_ns_), ErrorCode::kNone);
-  next.Look(now_ns_ + 20'000 * kNsPerMs);
+  next.Poll(now_ns_ + 20'000 * kNsPerMs);
   EXPECT_EQ(next.state(), GroupState::kEmpty);
 }
 
@@ -267,8 +267,8 @@ TEST_F(GroupTest, WaitsForASlowDiskWithoutLookingAllTheTime) {
   store_.at_once = false;
   Sync("a", {{RefOf("a").member, "all"}});
   now_ns_ += 120'000 * kNsPerMs;
-  group_.Look(now_ns_);
-  EXPECT_GT(group_.next_look_ns(), now_ns_);
+  group_.Poll(now_ns_);
+  EXPECT_GT(group_.next_poll_ns(), now_ns_);
   store_.waiting(ErrorCode::kNone);
   EXPECT_EQ(synced_["a"].assignment, "all");
 }
@@ -341,7 +341,7 @@ TEST(GroupChaosTest, EveryGenerationHasOneLeaderAndComesToRest) {
     };
     for (int i = 0; i < 300; ++i) {
       now_ns += static_cast<int64_t>(random.Next() % 3'000) * kNsPerMs;
-      group.Look(now_ns);
+      group.Poll(now_ns);
       Client& client = clients[random.Next() % kMembers];
       random.Next() % 2 == 0 ? step(client, false) : sync(client);
       if (random.Next() % 20 == 0 && !client.joining) {
@@ -351,7 +351,7 @@ TEST(GroupChaosTest, EveryGenerationHasOneLeaderAndComesToRest) {
     }
     for (int i = 0; i < 100; ++i) {
       now_ns += 1'000 * kNsPerMs;
-      group.Look(now_ns);
+      group.Poll(now_ns);
       for (Client& client : clients) step(client, true);
       for (Client& client : clients) sync(client);
     }

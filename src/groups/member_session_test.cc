@@ -24,7 +24,7 @@ constexpr int64_t kSecondNs = 1'000 * kNsPerMs;
 // A coordinator of one group that answers at once, and stores in memory.
 class MemoryRoute final : public CallRoute, public GroupStore {
  public:
-  MemoryRoute(env::SimClock& clock, env::SimExecutor& executor) : clock_(clock) { Look(executor); }
+  MemoryRoute(env::SimClock& clock, env::SimExecutor& executor) : clock_(clock) { Poll(executor); }
 
   void Carry(AnyPendingCall pending, int64_t /*timeout_ns*/) override {
     std::visit(
@@ -72,10 +72,10 @@ class MemoryRoute final : public CallRoute, public GroupStore {
   }
 
   int64_t now() const { return clock_.MonotonicNs(); }
-  void Look(env::SimExecutor& executor) {
+  void Poll(env::SimExecutor& executor) {
     executor.PostAfter(10 * kNsPerMs, [this, &executor] {
-      group_.Look(now());
-      Look(executor);
+      group_.Poll(now());
+      Poll(executor);
     });
   }
 

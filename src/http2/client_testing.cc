@@ -190,7 +190,7 @@ void TestClient::Forget(int32_t stream) {
   state_->bodies.erase(stream);
 }
 bool TestClient::is_open() const { return state_->connection != nullptr; }
-bool TestClient::was_told_to_leave() const { return state_->goaway; }
+bool TestClient::received_goaway() const { return state_->goaway; }
 
 // ---- services ----
 

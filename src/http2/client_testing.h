@@ -64,7 +64,7 @@ class TestClient {
   // Drops what is kept of a stream that is over.
   void Forget(int32_t stream);
   bool is_open() const;  // the connection
-  bool was_told_to_leave() const;
+  bool received_goaway() const;
 
  private:
   struct State;

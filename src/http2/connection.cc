@@ -426,7 +426,7 @@ bool Connection::HoldsUpOthers(int idle_checks) {
   return false;
 }
 
-void Connection::Look(int64_t now) {
+void Connection::Poll(int64_t now) {
   if (socket_ == nullptr) return;
   const int idle_checks = writing_ ? download_.Check(socket_->DeliveredBytes()) : 0;
   if (idle_checks * kLookNs > kWriteTimeoutNs) return Refuse("the client is not reading");
@@ -434,7 +434,7 @@ void Connection::Look(int64_t now) {
   if (writing_ && idle_checks == 0) read_ns_ = now;
   if (HoldsUpOthers(idle_checks))
     return Refuse("the client is not reading while others wait for memory");
-  for (Stream* stream : std::vector<Stream*>(streams_)) stream->Look(now);
+  for (Stream* stream : std::vector<Stream*>(streams_)) stream->Poll(now);
   if (!greeted_ && now - started_ns_ > kGreetingNs) return Refuse("timed out waiting for settings");
   if (std::exchange(pings_, 0) > kMaxPings) return Refuse("too many pings");
   if (streams_.empty() && now - busy_ns_ > kMaxIdleNs) return Drain();

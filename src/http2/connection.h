@@ -81,7 +81,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   // Sends what there is to send.
   void Flush();
   // Looks whether the client is alive and does its part.
-  void Look(int64_t now_ns);
+  void Poll(int64_t now_ns);
   // Tells the client to begin no more; closes when the streams are over.
   void Drain();
   void Close();

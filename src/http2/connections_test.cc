@@ -336,7 +336,7 @@ TEST_F(ConnectionsTest, AStopWaitsForWhatIsUnderWay) {
   bool stopped = false;
   connections_.Stop(5'000, [&] { stopped = true; });
   Run();
-  EXPECT_TRUE(client->was_told_to_leave());
+  EXPECT_TRUE(client->received_goaway());
   EXPECT_FALSE(stopped);
   client->SendMore(chat, "", true);
   Run();

@@ -222,7 +222,7 @@ void GrpcStream::OnMemory(base::MemoryPool::Share share) {
 }
 
 // Whoever waits for the memory of a message that does not come would wait for ever.
-void GrpcStream::Look(int64_t /*now_ns*/) {
+void GrpcStream::Poll(int64_t /*now_ns*/) {
   if (caller_ != nullptr && !answered_) {
     const absl::Status valid = caller_->CheckExpiry();
     if (!valid.ok()) return Abort(base::WithUnknownOutcome(valid));

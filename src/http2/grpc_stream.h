@@ -52,7 +52,7 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   void OnDismissed(const absl::Status& why) override { Abort(why); }
   void OnMemory(base::MemoryPool::Share share) override;
   std::shared_ptr<const Caller> opener() const override { return caller(); }
-  void Look(int64_t now_ns) override;
+  void Poll(int64_t now_ns) override;
   void OnClosed() override;
 
   // ---- ServerCall ----

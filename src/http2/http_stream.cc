@@ -74,7 +74,7 @@ void HttpStream::Refuse(int status, const std::string& why) {
   refusal_ = http::Refusal(status, request_.Header("content-type"), why);
 }
 
-void HttpStream::Look(int64_t /*now_ns*/) {
+void HttpStream::Poll(int64_t /*now_ns*/) {
   if (memory_.empty() || input_ended() || !connection()->HasStalledUpload(*this)) return;
   Refuse(503, "timed out waiting for the rest of a request");
 }

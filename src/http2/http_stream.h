@@ -30,7 +30,7 @@ class HttpStream final : public Stream {
   void OnData(std::string_view bytes) override;
   void OnDataEnd() override;
   void OnDismissed(const absl::Status& why) override;
-  void Look(int64_t now_ns) override;
+  void Poll(int64_t now_ns) override;
   void OnClosed() override;
 
  private:

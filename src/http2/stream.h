@@ -47,7 +47,7 @@ class Stream {
   // The user who opened the stream; null if the stream does not know.
   virtual std::shared_ptr<const Caller> opener() const { return nullptr; }
   // From time to time.
-  virtual void Look(int64_t /*now_ns*/) {}
+  virtual void Poll(int64_t /*now_ns*/) {}
   // The stream is over, answered or not. The connection does not know it any more; it deletes
   // itself, now or later.
   virtual void OnClosed() = 0;

@@ -80,7 +80,7 @@ kafka::ApiVersionsResponse List(int16_t version) {
       {kTransactionVersion, kTransactionVersionLevel, kTransactionVersionLevel}};
   for (const ServedApi& one : ServedApis()) {
     response.apis.push_back({.key = static_cast<int16_t>(one.key),
-                             .min = one.told_min_version,
+                             .min = one.advertised_min_version,
                              .max = one.max_version});
   }
   return response;

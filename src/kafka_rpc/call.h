@@ -173,7 +173,7 @@ class Call : public std::enable_shared_from_this<Call> {
     deadline_ns_ = deadline_ns;
     expire_ = std::move(expire);
   }
-  void Look(int64_t now_ns) {
+  void Poll(int64_t now_ns) {
     if (expire_ && now_ns > deadline_ns_) std::exchange(expire_, nullptr)();
   }
 

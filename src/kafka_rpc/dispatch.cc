@@ -45,8 +45,8 @@ struct Row {
 
 template <typename Request>
 constexpr Row Serve(const operations::Operation& operation, int16_t min_version,
-                    int16_t max_version, int16_t told_min_version) {
-  return {{Request::kApi, min_version, max_version, told_min_version},
+                    int16_t max_version, int16_t advertised_min_version) {
+  return {{Request::kApi, min_version, max_version, advertised_min_version},
           &operation,
           DecodeAndHandle<Request>,
           kIsPassedOn<Request>};

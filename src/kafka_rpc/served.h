@@ -15,7 +15,7 @@ struct ServedApi {
   int16_t min_version;
   int16_t max_version;
   // What clients are told instead of min_version.
-  int16_t told_min_version;
+  int16_t advertised_min_version;
 };
 
 // In the order of the keys.

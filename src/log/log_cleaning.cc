@@ -52,7 +52,7 @@ absl::StatusOr<LogCleaning::Progress> LogCleaning::Step() {
   if (group_ == groups_.size()) return Progress::kDone;
   const Sources& sources = groups_[group_];
   if (looks_) {
-    CAIRN_RETURN_IF_ERROR(Look(*sources.front()));
+    CAIRN_RETURN_IF_ERROR(Scan(*sources.front()));
   } else if (made_ == nullptr) {
     CAIRN_RETURN_IF_ERROR(BeginFile(sources));
   } else {
@@ -181,7 +181,7 @@ absl::StatusOr<Entry> LogCleaning::Clean(const Entry& batch) const {
 
 // ---- the new files ----
 
-absl::Status LogCleaning::Look(const Segment& segment) {
+absl::Status LogCleaning::Scan(const Segment& segment) {
   const Offset end = std::min(segment.end_offset(), end_);
   const Offset from = std::max(next_offset_, log_->start_offset());
   if (from >= end) {

@@ -99,7 +99,7 @@ class LogCleaning {
   absl::StatusOr<bool> Changes(const Entry& batch) const;
   absl::StatusOr<Entry> Clean(const Entry& batch) const;
   // Finds out whether the segment loses records.
-  absl::Status Look(const Segment& segment);
+  absl::Status Scan(const Segment& segment);
   absl::Status BeginFile(const Sources& sources);
   absl::Status CopyEntries(const Sources& sources);
   absl::Status Append(std::vector<Entry> entries);

@@ -148,7 +148,7 @@ void CreateTopic(const Context& context, std::string_view name, EarlierRecords e
                           std::move(settle));
   }
   cluster::Inquiry need = cluster::InquiryAboutArchive(
-      {.deed = cluster::ArchiveQuestion::Deed::kNeed,
+      {.action = cluster::ArchiveQuestion::Action::kNeed,
        .topic = archive::RestoredDirectory(std::string(name),
                                            topic->past.value_or(broker::TopicPast()).id)});
   node.reports().Ask(

@@ -1,7 +1,7 @@
 // OpenClients: the connections of one protocol that live on one loop.
 //
 // Each is looked at now and then for as long as there are any, and all are ended together. A
-// Connection has a place for its `index` here; it is told Look(now_ns), Drain() and Close(), and
+// Connection has a place for its `index` here; it is told Poll(now_ns), Drain() and Close(), and
 // says itself when it has closed, to be forgotten.
 #pragma once
 
@@ -65,7 +65,7 @@ class OpenClients {
       look_timer_ = 0;
       const int64_t now_ns = clock_.MonotonicNs();
       // Those that are closed take themselves out.
-      for (const auto& one : std::vector(open_)) one->Look(now_ns);
+      for (const auto& one : std::vector(open_)) one->Poll(now_ns);
       LookLater();
     });
   }

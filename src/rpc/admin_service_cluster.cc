@@ -7,7 +7,7 @@
 #include "base/strings.h"
 #include "cluster/loss/loss_acceptance.h"
 #include "cluster/membership/gossip_membership.h"
-#include "cluster/node/clock_desk.h"
+#include "cluster/node/clock_service.h"
 #include "cluster/node/leadership.h"
 #include "cluster/node/reports.h"
 #include "cluster/plan/drain_warnings.h"
@@ -167,7 +167,7 @@ void AdminService::LeaseStop(UnaryCall* call, const v1::LeaseStopRequest* reques
 
 void AdminService::ConfirmClock(UnaryCall* call, const v1::ConfirmClockRequest* request,
                                 v1::ConfirmClockResponse* /*response*/) {
-  context_.node.clock_desk().ConfirmClock(
+  context_.node.clock_service().ConfirmClock(
       NodeId(request->node()), [call](const absl::Status& status) { call->End(status); });
 }
 

@@ -130,14 +130,14 @@ class Refusals::Talk : public std::enable_shared_from_this<Talk> {
   // and the client may lose what it was told.
   void TakeRequest(std::string_view bytes) {
     header_.append(bytes);
-    told_ = told_ || header_.find("\r\n\r\n") != std::string::npos;
+    received_ = received_ || header_.find("\r\n\r\n") != std::string::npos;
     header_.erase(0, header_.size() - std::min<size_t>(header_.size(), 3));
-    if (told_ && !sending_) Close();
+    if (received_ && !sending_) Close();
   }
 
   // Goes from frame to frame until the first call.
   void TakeFrames(std::string_view bytes) {
-    while (!bytes.empty() && !told_) {
+    while (!bytes.empty() && !received_) {
       const size_t skipped = std::min(skip_, bytes.size());
       skip_ -= skipped;
       bytes.remove_prefix(skipped);
@@ -161,7 +161,7 @@ class Refusals::Talk : public std::enable_shared_from_this<Talk> {
     header_.clear();
     if (type == kSettingsFrame && (flags & kAck) == 0) Send(Frame(kSettingsFrame, kAck, 0, ""));
     if (type == kHeadersFrame) {
-      told_ = true;
+      received_ = true;
       Send(RefusalOfCall(stream, refusal_));
     }
   }
@@ -173,7 +173,7 @@ class Refusals::Talk : public std::enable_shared_from_this<Talk> {
   void Flush() {
     sending_ = !unsent_.empty();
     if (!sending_) {
-      if (is_http1_ && told_) Close();
+      if (is_http1_ && received_) Close();
       return;
     }
     connection_->Write(std::exchange(unsent_, ""),
@@ -192,7 +192,7 @@ class Refusals::Talk : public std::enable_shared_from_this<Talk> {
   size_t skip_ = kPrefaceBytes;  // before the next frame
   std::string header_;           // of the next frame, as far as it has come
   bool is_http1_ = false;
-  bool told_ = false;  // all that is asked for; what comes behind it is not looked at
+  bool received_ = false;  // all that is asked for; what comes behind it is not looked at
   std::string unsent_;
   bool sending_ = false;
 };

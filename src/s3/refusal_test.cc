@@ -13,7 +13,7 @@ struct Case {
   long status;
   const char* code;
   bool creates;
-  StatusCode told;
+  StatusCode expected;
   Passes passes;
 };
 
@@ -47,7 +47,7 @@ TEST(RefusalTest, WhatPassesAndWhatDoesNotIsAsAmazonsSdksSeeIt) {
       {400, "InvalidRequest", true, StatusCode::kFailedPrecondition, Passes::kNever}};
   for (const Case& one : cases) {
     const Refusal refusal = JudgeRefusal(one.status, one.code, one.creates);
-    EXPECT_EQ(refusal.code, one.told) << one.status << " " << one.code;
+    EXPECT_EQ(refusal.code, one.expected) << one.status << " " << one.code;
     EXPECT_EQ(refusal.passes, one.passes) << one.status << " " << one.code;
   }
 }

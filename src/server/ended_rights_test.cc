@@ -98,9 +98,9 @@ TEST_F(EndedRightsTest, ConnectionsEndWhenTheirCertificateIsRevoked) {
   for (const auto* one : {&http, &http2, &kafka, &peer}) {
     EXPECT_TRUE(Await([&] { return !(*one)->is_open(); }));
   }
-  const grpc::Status told = follower.End();
-  EXPECT_EQ(told.error_code(), grpc::UNAUTHENTICATED);
-  EXPECT_THAT(told.error_message(), HasSubstr("revoked"));
+  const grpc::Status ended = follower.End();
+  EXPECT_EQ(ended.error_code(), grpc::UNAUTHENTICATED);
+  EXPECT_THAT(ended.error_message(), HasSubstr("revoked"));
   EXPECT_TRUE(other->is_open()) << "of the same name, with another certificate";
 
   EXPECT_FALSE(ProduceOver(ChannelOf(files), "orders").ok());

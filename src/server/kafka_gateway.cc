@@ -8,9 +8,9 @@
 namespace cairn::server {
 
 env::HostPort AdvertisedGateway(const ServerConfig& config, const std::string& bound) {
-  const std::string& told = config.kafka_gateway_advertise_addr;
+  const std::string& advertised = config.kafka_gateway_advertise_addr;
   // ValidateConfig has read the one, and the listener has made the other.
-  env::HostPort address = env::ParseHostPort(told.empty() ? bound : told).value();
+  env::HostPort address = env::ParseHostPort(advertised.empty() ? bound : advertised).value();
   if (address.host == "0.0.0.0" || address.host == "::") address.host = "127.0.0.1";
   return address;
 }

@@ -9,7 +9,7 @@
 
 #include "base/error_info.h"
 #include "base/strings.h"
-#include "cluster/node/standing.h"
+#include "cluster/node/registration.h"
 
 namespace cairn::server {
 namespace {
@@ -65,7 +65,7 @@ void LeaveCluster(cluster::Node& node, monitoring::Logger& logger) {
   auto ask_at = steady_clock::now();
   auto supported_at = steady_clock::now();
   const auto asked = std::make_shared<Asked>();
-  if (const absl::Status stored = node.standing().BeginToLeave(); !stored.ok()) {
+  if (const absl::Status stored = node.registration().BeginToLeave(); !stored.ok()) {
     logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kWarn,
                "the next start does not know that this node left",
                {{"error", std::string(base::StdView(stored.message()))}});

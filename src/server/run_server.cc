@@ -17,7 +17,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "base/check_hook.h"
 #include "base/strings.h"
-#include "cluster/node/standing.h"
+#include "cluster/node/registration.h"
 #include "otel/grpc_log.h"
 #include "otel/left_behind.h"
 #include "otel/sdk_log.h"
@@ -230,7 +230,7 @@ std::optional<int> RunOnce(const ServerConfig& config, monitoring::Logger& logge
   (*server)->Stop();
   bool again = false;
   if (gives_way) {
-    const absl::Status forgotten = (*server)->node().standing().ForgetUnusedCluster();
+    const absl::Status forgotten = (*server)->node().registration().ForgetUnusedCluster();
     again = true;  // even if it has to go on unchanged
     if (!forgotten.ok()) {
       logger.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kWarn,

@@ -10,7 +10,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "cluster/node/clock_desk.h"
+#include "cluster/node/clock_service.h"
 #include "env/event_loop.h"
 #include "env/posix.h"
 #include "monitoring/node_events.h"
@@ -73,7 +73,7 @@ absl::StatusOr<std::unique_ptr<ServerArchive>> ServerArchive::Start(const Server
                                     .clock = &env::SystemClock(),
                                     .random = &env::SystemRandom(),
                                     .on_clock = [&node](int64_t ahead_ms, int64_t uncertainty_ms) {
-                                      node.clock_desk().TakeStoreClock(ahead_ms, uncertainty_ms);
+                                      node.clock_service().TakeStoreClock(ahead_ms, uncertainty_ms);
                                     }}));
   parts->meter = std::make_unique<archive::StoreMeter>(*parts->store, env::SystemClock());
   parts->gate = std::make_unique<archive::StoreGate>(*parts->meter, parts->loop);
@@ -142,7 +142,7 @@ void ServerArchive::Answer(ServerArchive* archive, const std::vector<std::string
   }
   auto question = cluster::ReadArchiveQuestion(names);
   if (!question.ok()) return done(question.status());
-  if (question->deed == cluster::ArchiveQuestion::Deed::kFlush) {
+  if (question->action == cluster::ArchiveQuestion::Action::kFlush) {
     return archive->parts_->loop.Post(
         [parts = archive->parts_.get(), then = std::move(done)]() mutable {
           parts->Flush(std::move(then));
@@ -150,9 +150,9 @@ void ServerArchive::Answer(ServerArchive* archive, const std::vector<std::string
   }
   archive->parts_->loop.Post(
       [service = archive->parts_->service, question = *question, done = std::move(done)]() mutable {
-        using Deed = cluster::ArchiveQuestion::Deed;
-        const Deed deed = question.deed;
-        if (deed == Deed::kNothing) return done(Encode(service->Report()));
+        using Action = cluster::ArchiveQuestion::Action;
+        const Action action = question.action;
+        if (action == Action::kNothing) return done(Encode(service->Report()));
         auto answer = [done = std::move(done)](const absl::Status& status) mutable {
           if (status.ok()) return done("");
           if (!absl::IsUnavailable(status) || base::GetErrorInfo(status)) return done(status);
@@ -160,7 +160,7 @@ void ServerArchive::Answer(ServerArchive* archive, const std::vector<std::string
           done(base::MakeError(status.code(), base::StdView(status.message()),
                                base::reason::kArchiveUnreachable));
         };
-        if (deed == Deed::kNeed) return service->Need(question.topic, std::move(answer));
+        if (action == Action::kNeed) return service->Need(question.topic, std::move(answer));
         service->Repair(question.group, question.offset, std::move(answer));
       });
 }

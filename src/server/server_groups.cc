@@ -5,7 +5,7 @@
 
 #include "base/strings.h"
 #include "env/posix.h"
-#include "groups/call_desk.h"
+#include "groups/group_service.h"
 #include "groups/share/share_agents.h"
 #include "monitoring/node_events.h"
 #include "operations/catalog.h"

@@ -237,9 +237,9 @@ TEST_F(UsersTest, NoPasswordAndNoRecordOfOneIsShown) {
   ASSERT_TRUE(SetUser("alice", "very secret").ok());
   Admin admin(ClientOf("admin", kAdminPassword));
   ASSERT_FALSE(Admin(ClientOf("alice", "a wrong secret")).ListTopics().ok());
-  const std::string told = admin.GetDiagnostics(0).value() + log_lines_.str();
+  const std::string output = admin.GetDiagnostics(0).value() + log_lines_.str();
   for (const std::string secret : {"very secret", "a wrong secret", "first: p", "stored_key"}) {
-    EXPECT_EQ(told.find(secret), std::string::npos) << secret;
+    EXPECT_EQ(output.find(secret), std::string::npos) << secret;
   }
 }
 

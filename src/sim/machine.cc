@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/node/standing.h"
+#include "cluster/node/registration.h"
 #include "cluster/peers/peer_calls.h"
-#include "groups/call_desk.h"
+#include "groups/group_service.h"
 #include "sim/ports/kafka_port.h"
 
 namespace cairn::sim {
@@ -471,7 +471,7 @@ void Machine::OnEnd(uint64_t boot, cluster::NodeEnd end) {
   bool forgot = false;
   if (end == cluster::NodeEnd::kGivesWay) {
     const Calm calm(*this);
-    const absl::Status forgotten = node().standing().ForgetUnusedCluster();
+    const absl::Status forgotten = node().registration().ForgetUnusedCluster();
     world_.Note(base::StrCat(name(), " gives way: ", forgotten.ToString()));
     forgot = forgotten.ok();
     world_.coverage.Reached("cluster-gave-way");

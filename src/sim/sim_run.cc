@@ -9,7 +9,7 @@
 #include "base/json.h"
 #include "base/strings.h"
 #include "broker/internal_topic.h"
-#include "cluster/node/clock_desk.h"
+#include "cluster/node/clock_service.h"
 #include "cluster/plan/command.h"
 #include "groups/groups_topic.h"
 #include "sim/checks/last_values.h"
@@ -241,7 +241,7 @@ class Run {
     if (world_.failed() || machines.size() != 1) return;
     world_.fabric.RunFor(2 * kSecond);  // it looks at its clock every second
     cluster::Node& node = cluster_.machine(machines.front()).node();
-    node.clock_desk().ConfirmClock(node.id(), [](const absl::Status& /*confirmed*/) {});
+    node.clock_service().ConfirmClock(node.id(), [](const absl::Status& /*confirmed*/) {});
   }
 
   const SimOptions options_;

@@ -102,7 +102,7 @@ class QueueCommand {
     if (std::exchange(was_paused_, is_paused) != is_paused)
       Tell(is_paused ? "the queue is paused" : "the queue has resumed");
     if (Interrupted() && running_ > 0 && isatty(STDERR_FILENO) != 0 &&
-        !std::exchange(has_told_interrupt_, true))
+        !std::exchange(has_reported_interrupt_, true))
       Tell("finishing the running jobs; another signal stops them");
   }
 
@@ -187,7 +187,7 @@ class QueueCommand {
   absl::Status failure_ CAIRN_GUARDED_BY(mutex_);
   std::atomic<int> running_ = 0;
   bool was_paused_ = false;
-  bool has_told_interrupt_ = false;
+  bool has_reported_interrupt_ = false;
 };
 
 }  // namespace

@@ -107,17 +107,17 @@ absl::StatusOr<ArchiveReport> DecodeArchiveReport(std::string_view text) {
 
 Inquiry InquiryAboutArchive(const ArchiveQuestion& question) {
   Inquiry inquiry{.what = Inquiry::What::kArchive, .names = {}};
-  switch (question.deed) {
-    case ArchiveQuestion::Deed::kNothing:
+  switch (question.action) {
+    case ArchiveQuestion::Action::kNothing:
       break;
-    case ArchiveQuestion::Deed::kFlush:
+    case ArchiveQuestion::Action::kFlush:
       inquiry.names = {std::string(kFlushName)};
       break;
-    case ArchiveQuestion::Deed::kRepair:
+    case ArchiveQuestion::Action::kRepair:
       inquiry.names = {std::string(kRepairName), base::StrCat(question.group.value()),
                        base::StrCat(question.offset.value())};
       break;
-    case ArchiveQuestion::Deed::kNeed:
+    case ArchiveQuestion::Action::kNeed:
       inquiry.names = {std::string(kNeedName), question.topic};
       break;
   }
@@ -127,16 +127,17 @@ Inquiry InquiryAboutArchive(const ArchiveQuestion& question) {
 absl::StatusOr<ArchiveQuestion> ReadArchiveQuestion(const std::vector<std::string>& names) {
   if (names.empty()) return ArchiveQuestion{};
   if (names.front() == kFlushName && names.size() == 1) {
-    return ArchiveQuestion{.deed = ArchiveQuestion::Deed::kFlush};
+    return ArchiveQuestion{.action = ArchiveQuestion::Action::kFlush};
   }
   if (names.front() == kRepairName && names.size() == 3) {
     CAIRN_ASSIGN_OR_RETURN(const uint64_t group, ReadNumber(names[1]));
     CAIRN_ASSIGN_OR_RETURN(const uint64_t offset, ReadNumber(names[2]));
-    return ArchiveQuestion{
-        .deed = ArchiveQuestion::Deed::kRepair, .group = GroupId(group), .offset = Offset(offset)};
+    return ArchiveQuestion{.action = ArchiveQuestion::Action::kRepair,
+                           .group = GroupId(group),
+                           .offset = Offset(offset)};
   }
   if (names.front() == kNeedName && names.size() == 2) {
-    return ArchiveQuestion{.deed = ArchiveQuestion::Deed::kNeed, .topic = names[1]};
+    return ArchiveQuestion{.action = ArchiveQuestion::Action::kNeed, .topic = names[1]};
   }
   return absl::UnimplementedError("this node does not support that archive operation");
 }

@@ -47,7 +47,7 @@ absl::StatusOr<ArchiveReport> DecodeArchiveReport(std::string_view text);
 
 // An action that the node takes before it answers.
 struct ArchiveQuestion {
-  enum class Deed : uint8_t {
+  enum class Action : uint8_t {
     kNothing,
     kFlush,   // archive all committed records now; the answer does not wait
     kRepair,  // rewrite the object of `group` that begins at `offset`; the answer waits
@@ -55,7 +55,7 @@ struct ArchiveQuestion {
     // the cluster needs this archive. The answer waits.
     kNeed,
   };
-  Deed deed = Deed::kNothing;
+  Action action = Action::kNothing;
   GroupId group = {};
   Offset offset = {};
   std::string topic = {};

@@ -26,10 +26,10 @@ TEST(ArchiveReportTest, AReportSurvivesAndNothingElseIsTaken) {
 }
 
 TEST(ArchiveReportTest, AQuestionSurvives) {
-  using enum ArchiveQuestion::Deed;
+  using enum ArchiveQuestion::Action;
   for (const ArchiveQuestion& question :
-       {ArchiveQuestion{}, ArchiveQuestion{.deed = kFlush},
-        ArchiveQuestion{.deed = kRepair, .group = GroupId(65'537), .offset = Offset(12)}}) {
+       {ArchiveQuestion{}, ArchiveQuestion{.action = kFlush},
+        ArchiveQuestion{.action = kRepair, .group = GroupId(65'537), .offset = Offset(12)}}) {
     const Inquiry inquiry = InquiryAboutArchive(question);
     EXPECT_TRUE(CheckInquiry(inquiry).ok()) << CheckInquiry(inquiry);
     const auto read = ReadArchiveQuestion(inquiry.names);

@@ -28,8 +28,8 @@ bool IsRefusedForGood(const absl::Status& why) {
 
 }  // namespace
 
-Joining::Joining(NodeCore& core, Commands& commands, Standing& standing, Steps steps)
-    : core_(core), commands_(commands), standing_(standing), steps_(std::move(steps)) {
+Joining::Joining(NodeCore& core, Commands& commands, Registration& standing, Steps steps)
+    : core_(core), commands_(commands), registration_(standing), steps_(std::move(steps)) {
   core.peers.Serve<calls::Join>(
       [this](NodeId, const JoinRequest& join, auto respond) { OnJoin(join, std::move(respond)); });
   core.peers.Serve<calls::Greeting>([this](NodeId, NoPayload, auto respond) {
@@ -202,8 +202,8 @@ void Joining::OnIntroduced(const consensus::PeerIdentity& peer, NodeId target,
     return joiner_->HeardMember(peer.cluster, peer.address);
   }
   if (peer.cluster != core_.directory->identity().cluster_id) {
-    if (target.value() != 0) standing_.OnExpectedElsewhere(peer, target);
-    if (!dialled.empty()) standing_.OnOtherClusterFound(dialled, peer.cluster);
+    if (target.value() != 0) registration_.OnExpectedElsewhere(peer, target);
+    if (!dialled.empty()) registration_.OnOtherClusterFound(dialled, peer.cluster);
     return;
   }
   const auto view = core_.metadata();
@@ -248,7 +248,7 @@ void Joining::GreetOthers() {
   }
   std::set<std::string> strange;
   for (std::string& address : core_.JoinCandidates()) strange.insert(std::move(address));
-  if (!standing_.former_address().empty()) strange.insert(standing_.former_address());
+  if (!registration_.former_address().empty()) strange.insert(registration_.former_address());
   const auto view = core_.metadata();
   for (const auto& [node, info] : view->metadata.nodes) {
     if (node != core_.id() && core_.transport->Trouble(node).empty()) {
@@ -261,7 +261,7 @@ void Joining::GreetOthers() {
     for (std::string& address : core_.addresses.Met()) strange.insert(std::move(address));
   }
   strange.erase(core_.options.description.rpc_address);
-  greeter_->Look(std::move(strange), alone);
+  greeter_->Poll(std::move(strange), alone);
 }
 
 void Joining::OnJoin(const JoinRequest& join,

@@ -9,7 +9,7 @@
 
 #include "cluster/node/commands.h"
 #include "cluster/node/node_core.h"
-#include "cluster/node/standing.h"
+#include "cluster/node/registration.h"
 
 namespace cairn::cluster {
 
@@ -24,7 +24,7 @@ class Joining {
     std::function<void(consensus::PeerIdentity)> start_transport;
     std::function<absl::Status(NodeId first_voter)> start_member;
   };
-  Joining(NodeCore& core, Commands& commands, Standing& standing, Steps steps);
+  Joining(NodeCore& core, Commands& commands, Registration& standing, Steps steps);
 
   // Starts as a member, founds a cluster, or begins to ask for admission. Blocks for the disk.
   absl::Status EnterCluster();
@@ -49,7 +49,7 @@ class Joining {
 
   NodeCore& core_;
   Commands& commands_;
-  Standing& standing_;
+  Registration& registration_;
   const Steps steps_;
   std::atomic<bool> founding_{false};
   std::shared_ptr<Joiner> joiner_;

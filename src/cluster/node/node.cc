@@ -17,17 +17,17 @@
 #include "cluster/loss/sole_voters.h"
 #include "cluster/membership/gossip_membership.h"
 #include "cluster/node/archive_references.h"
-#include "cluster/node/clock_desk.h"
+#include "cluster/node/clock_service.h"
 #include "cluster/node/health_check.h"
 #include "cluster/node/joining.h"
 #include "cluster/node/leadership.h"
 #include "cluster/node/metadata_end.h"
 #include "cluster/node/peer_handler.h"
 #include "cluster/node/reassignments.h"
-#include "cluster/node/repair_desk.h"
+#include "cluster/node/registration.h"
+#include "cluster/node/repair_service.h"
 #include "cluster/node/reports.h"
-#include "cluster/node/shortage_teller.h"
-#include "cluster/node/standing.h"
+#include "cluster/node/shortage_reporter.h"
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/features.h"
 #include "cluster/replicas/arranger.h"
@@ -35,7 +35,7 @@
 #include "cluster/replicas/compactor.h"
 #include "cluster/replicas/retention.h"
 #include "cluster/upkeep/clock_watch.h"
-#include "cluster/upkeep/foreseen.h"
+#include "cluster/upkeep/projected_metadata.h"
 #include "cluster/upkeep/supervisor.h"
 #include "consensus/raft/raft_replica.h"
 #include "consensus/raft/stable_store.h"
@@ -60,19 +60,20 @@ Node::Node(Dependencies dependencies, NodeOptions options)
       leadership_(std::make_unique<Leadership>(core_, commands_, topics_)),
       reassignments_(std::make_unique<Reassignments>(core_, commands_, topics_)),
       health_(std::make_unique<HealthCheck>(core_)),
-      standing_(std::make_unique<Standing>(core_, commands_, *health_)),
+      registration_(std::make_unique<Registration>(core_, commands_, *health_)),
       joining_(std::make_unique<Joining>(
-          core_, commands_, *standing_,
+          core_, commands_, *registration_,
           Joining::Steps{
               .start_transport =
                   [this](consensus::PeerIdentity identity) { StartTransport(std::move(identity)); },
               .start_member = [this](NodeId first_voter) { return StartMember(first_voter); }})),
-      peer_handler_(std::make_unique<PeerHandler>(core_, *joining_, *standing_)),
-      shortage_teller_(std::make_unique<ShortageTeller>(core_, tenants_)),
-      reports_(std::make_unique<Reports>(core_, *standing_)),
-      clock_desk_(std::make_unique<ClockDesk>(core_)),
+      peer_handler_(std::make_unique<PeerHandler>(core_, *joining_, *registration_)),
+      shortage_reporter_(std::make_unique<ShortageReporter>(core_, tenants_)),
+      reports_(std::make_unique<Reports>(core_, *registration_)),
+      clock_service_(std::make_unique<ClockService>(core_)),
       loss_acceptance_(std::make_unique<LossAcceptance>(core_, commands_)),
-      repair_desk_(std::make_unique<RepairDesk>(core_, [this] { return StartMember(NodeId()); })),
+      repair_service_(
+          std::make_unique<RepairService>(core_, [this] { return StartMember(NodeId()); })),
       references_(std::make_unique<ArchiveReferences>(core_)),
       retention_(std::make_unique<Retention>(core_)) {
   ServeMetadataEnd(core_);
@@ -251,8 +252,8 @@ absl::Status Node::StartMember(NodeId first_voter) {
   CAIRN_ASSIGN_OR_RETURN(core_.lost, core_.stable->LostNodes());
   CAIRN_ASSIGN_OR_RETURN(const auto loss, core_.stable->AcceptedLossOf(kControllerGroup));
   if (loss.term != Term()) commands_.SkipLostProducerIds();
-  CAIRN_RETURN_IF_ERROR(standing_->Load());
-  CAIRN_ASSIGN_OR_RETURN(core_.clock_watch, clock_desk_->MakeWatch());
+  CAIRN_RETURN_IF_ERROR(registration_->Load());
+  CAIRN_ASSIGN_OR_RETURN(core_.clock_watch, clock_service_->MakeWatch());
   core_.self = identity.node.value();
   core_.member_since_ms = core_.NowMs();
   core_.arranger = std::make_shared<Arranger>(
@@ -275,9 +276,9 @@ absl::Status Node::StartMember(NodeId first_voter) {
           .prepare = std::bind_front(&LossLoader::Prepare, &loss_acceptance_->loader())},
       core_.held, floor);
   core_.others_at_start.clear();
-  const Metadata foreseen = Foreseen(*core_.controller->view(), *opened.log);
-  core_.gate->NoteChanges(core_.metadata()->metadata, foreseen);
-  for (const auto& [node, info] : foreseen.nodes) {
+  const Metadata projected_metadata = ProjectMetadata(*core_.controller->view(), *opened.log);
+  core_.gate->NoteChanges(core_.metadata()->metadata, projected_metadata);
+  for (const auto& [node, info] : projected_metadata.nodes) {
     if (node != identity.node && info.may_connect()) {
       core_.transport->SetPeer(node, core_.addresses.Described(node, info.description.rpc_address));
       core_.others_at_start.push_back(node);
@@ -288,7 +289,7 @@ absl::Status Node::StartMember(NodeId first_voter) {
   } else if (core_.others_at_start.empty()) {
     return opened.state.status();
   } else {
-    repair_desk_->RepairController(std::move(opened.log));
+    repair_service_->RepairController(std::move(opened.log));
   }
   return absl::OkStatus();
 }
@@ -347,19 +348,19 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
       .empty_nodes = [this] { return compaction_marks_->empty_nodes(); },
       .tidy =
           [this] {
-            shortage_teller_->LookAtDisk();
+            shortage_reporter_->LookAtDisk();
             core_.host->RetryJournal();
-            core_.clock_watch->Look(core_.metadata()->metadata);
-            tenants_.Look();
-            shortage_teller_->TellShortage(loss_acceptance_->Troubles());
-            repair_desk_->Look();
-            core_.compactor->Look(core_.gate->newest()->metadata,
+            core_.clock_watch->Poll(core_.metadata()->metadata);
+            tenants_.Poll();
+            shortage_reporter_->TellShortage(loss_acceptance_->Troubles());
+            repair_service_->Poll();
+            core_.compactor->Poll(core_.gate->newest()->metadata,
                                   Has(core_.metadata()->metadata, feature::kCompaction));
             core_.arranger->Tidy();
             joining_->GreetOthers();
-            standing_->Look();
+            registration_->Poll();
           }});
-  repair_desk_->Start();
+  repair_service_->Start();
   MakeCompactor();
   // The metadata of the last run names the peers and the local replicas.
   const auto view = core_.controller->view();
@@ -393,8 +394,8 @@ void Node::MakeCompactor() {
             // Raft does not tell a removed replica of later leaders, so the leaders' announcements
             // count, too.
             const GroupLeadership known = core_.LeadershipOf(group);
-            const LeaderTable::Entry told = core_.leaders.Find(group);
-            return told.term > known.term ? told.leader : known.leader;
+            const LeaderTable::Entry announced = core_.leaders.Find(group);
+            return announced.term > known.term ? announced.leader : known.leader;
           },
       .begin_anew = [this](GroupId group) { core_.arranger->BeginAnew(group); },
       .on_failure =
@@ -419,12 +420,12 @@ void Node::OnMetadata(const std::shared_ptr<const MetadataView>& view) {
   core_.copies.SetRate(CopyRateOf(view->metadata, core_.id()));
   if (core_.gate->caught_up()) PublishAccessRules(view->metadata);
   tenants_.Follow(view->metadata);
-  standing_->DescribeSelf(view->metadata);
-  standing_->RememberLostNodes(view->metadata);
+  registration_->DescribeSelf(view->metadata);
+  registration_->RememberLostNodes(view->metadata);
   // A lone node has no other clock to ask, so it need not wait for the next tidying to judge.
   if (core_.member && core_.clock.AwaitsJudgement() && view->metadata.nodes.size() == 1 &&
       view->applied >= core_.controller->replica().log()->end_offset()) {
-    core_.clock_watch->Look(view->metadata);
+    core_.clock_watch->Poll(view->metadata);
   }
   if (UsesTransactions(view->metadata)) RequireTransactions();
   core_.arranger->Follow(view);
@@ -522,7 +523,7 @@ void Node::Stop() {
       if (core_.supervisor != nullptr) core_.supervisor->Stop();
       if (core_.gate != nullptr) core_.gate->Stop();
       commands_.pending().Stop();
-      repair_desk_->Stop();
+      repair_service_->Stop();
       references_->Stop();
       if (core_.compactor != nullptr) core_.compactor->Stop();
       if (compaction_marks_ != nullptr) compaction_marks_->Stop();

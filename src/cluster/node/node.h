@@ -27,7 +27,7 @@
 namespace cairn::cluster {
 
 class ArchiveReferences;
-class ClockDesk;
+class ClockService;
 class CompactionMarks;
 class HealthCheck;
 class Joining;
@@ -35,11 +35,11 @@ class Leadership;
 class LossAcceptance;
 class PeerHandler;
 class Reassignments;
-class RepairDesk;
+class RepairService;
 class Reports;
 class Retention;
-class ShortageTeller;
-class Standing;
+class ShortageReporter;
+class Registration;
 
 class Node final : public broker::Broker {
  public:
@@ -77,12 +77,12 @@ class Node final : public broker::Broker {
   Reports& reports() { return *reports_; }
   Leadership& leadership() { return *leadership_; }
   Reassignments& reassignments() { return *reassignments_; }
-  Standing& standing() { return *standing_; }
+  Registration& registration() { return *registration_; }
   Tenants& tenants() { return tenants_; }
   MirrorLags& mirror_lags() { return mirror_lags_; }
   const MirrorLags& mirror_lags() const { return mirror_lags_; }
   Retention& retention() { return *retention_; }
-  ClockDesk& clock_desk() { return *clock_desk_; }
+  ClockService& clock_service() { return *clock_service_; }
   LossAcceptance& loss_acceptance() { return *loss_acceptance_; }
   const HealthCheck& health() const { return *health_; }
   broker::ReplicaHost& host() { return *core_.host; }
@@ -232,16 +232,16 @@ class Node final : public broker::Broker {
   const std::unique_ptr<Leadership> leadership_;
   const std::unique_ptr<Reassignments> reassignments_;
   const std::unique_ptr<HealthCheck> health_;
-  const std::unique_ptr<Standing> standing_;
+  const std::unique_ptr<Registration> registration_;
   const std::unique_ptr<Joining> joining_;
   const std::unique_ptr<PeerHandler> peer_handler_;
   Tenants tenants_{core_, commands_};
   MirrorLags mirror_lags_{core_.clock};
-  const std::unique_ptr<ShortageTeller> shortage_teller_;
+  const std::unique_ptr<ShortageReporter> shortage_reporter_;
   const std::unique_ptr<Reports> reports_;
-  const std::unique_ptr<ClockDesk> clock_desk_;
+  const std::unique_ptr<ClockService> clock_service_;
   const std::unique_ptr<LossAcceptance> loss_acceptance_;
-  const std::unique_ptr<RepairDesk> repair_desk_;
+  const std::unique_ptr<RepairService> repair_service_;
   const std::unique_ptr<ArchiveReferences> references_;
   const std::unique_ptr<Retention> retention_;
   std::shared_ptr<CompactionMarks> compaction_marks_;

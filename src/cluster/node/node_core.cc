@@ -94,8 +94,8 @@ GroupLeadership NodeCore::LeadershipOf(GroupId group) const {
     const NodeId leader = replica.leader();
     if (leader.value() != 0) return {leader, term, replica.is_leader(), replica.serves_reads()};
   }
-  const LeaderTable::Entry told = leaders.Find(group);
-  return {.leader = told.leader, .term = told.term};
+  const LeaderTable::Entry announced = leaders.Find(group);
+  return {.leader = announced.leader, .term = announced.term};
 }
 
 const ReplicationSteps& NodeCore::replication_steps() const {

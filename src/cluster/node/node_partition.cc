@@ -9,7 +9,7 @@
 #include "broker/internal_topic.h"
 #include "cluster/archive/archive_folder.h"
 #include "cluster/archive/archive_reads.h"
-#include "cluster/node/repair_desk.h"
+#include "cluster/node/repair_service.h"
 #include "cluster/plan/features.h"
 #include "consensus/raft/raft_replica.h"
 

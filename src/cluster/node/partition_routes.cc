@@ -10,7 +10,7 @@
 #include "cluster/peers/peer_calls.h"
 #include "cluster/peers/peer_span.h"
 #include "cluster/plan/features.h"
-#include "cluster/reads/read_desk.h"
+#include "cluster/reads/read_service.h"
 #include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {

@@ -92,7 +92,8 @@ void PeerHandler::OnRejected(consensus::PeerRejection kind, const std::string& a
   if (removed && kind == consensus::PeerRejection::kRefusedByPeer) {
     const bool moved =
         base::StdView(why.message()).find(kAfterItsReplicasMoved) != std::string::npos;
-    return standing_.OnRemoved(moved ? Standing::Replicas::kMoved : Standing::Replicas::kUnknown);
+    return registration_.OnRemoved(moved ? Registration::Replicas::kMoved
+                                         : Registration::Replicas::kUnknown);
   }
   // The same peer calls again every second.
   const int64_t now_ms = core_.NowMs();

@@ -9,14 +9,14 @@
 
 #include "cluster/node/joining.h"
 #include "cluster/node/node_core.h"
-#include "cluster/node/standing.h"
+#include "cluster/node/registration.h"
 
 namespace cairn::cluster {
 
 class PeerHandler final : public consensus::PeerTransport::Handler {
  public:
-  PeerHandler(NodeCore& core, Joining& joining, Standing& standing)
-      : core_(core), joining_(joining), standing_(standing) {}
+  PeerHandler(NodeCore& core, Joining& joining, Registration& standing)
+      : core_(core), joining_(joining), registration_(standing) {}
 
   void OnIntroduced(const consensus::PeerIdentity& peer, NodeId target,
                     const std::string& dialled) override {
@@ -43,7 +43,7 @@ class PeerHandler final : public consensus::PeerTransport::Handler {
 
   NodeCore& core_;
   Joining& joining_;
-  Standing& standing_;
+  Registration& registration_;
   std::vector<consensus::ReceivedMessage> received_;   // in the current read
   std::map<std::string, int64_t> rejections_said_ms_;  // by error
 };

@@ -27,7 +27,8 @@ absl::Status WithWaitsOfGate(const absl::Status& error, const MetadataGate& gate
 
 }  // namespace
 
-Reports::Reports(NodeCore& core, const Standing& standing) : core_(core), standing_(standing) {
+Reports::Reports(NodeCore& core, const Registration& standing)
+    : core_(core), registration_(standing) {
   core.peers.Serve<calls::Explain>(core.scope, [this](NodeId from, NoPayload, auto respond) {
     core_.supervisor->WhenLooked([this, from, then = std::move(respond)]() mutable {
       absl::StatusOr<ClusterReport> report = ReportHere();
@@ -106,7 +107,7 @@ absl::StatusOr<ClusterReport> Reports::ReportHere() const {
                                  " nodes of bootstrap_expect have joined; a node with the data of "
                                  "another cluster cannot join")});
   }
-  for (const auto& [cluster, claim] : standing_.claims()) {
+  for (const auto& [cluster, claim] : registration_.claims()) {
     report.waits.push_back({"cluster", base::StrCat(claim, "; clients may write to either")});
   }
   return report;

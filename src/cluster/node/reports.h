@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cluster/node/node_core.h"
-#include "cluster/node/standing.h"
+#include "cluster/node/registration.h"
 #include "cluster/plan/cluster_report.h"
 
 namespace cairn::cluster {
@@ -29,7 +29,7 @@ struct ServerView {
 
 class Reports {
  public:
-  Reports(NodeCore& core, const Standing& standing);
+  Reports(NodeCore& core, const Registration& standing);
 
   std::vector<ServerView> Servers() const;
   // The cluster as the controller sees it. Errors: UNAVAILABLE with NOT_LEADER when there is no
@@ -47,7 +47,7 @@ class Reports {
   void AnswerInquiry(Inquiry inquiry, InquiryDone done);
 
   NodeCore& core_;
-  const Standing& standing_;
+  const Registration& registration_;
 };
 
 }  // namespace cairn::cluster

@@ -71,8 +71,8 @@ void Tenants::Follow(const Metadata& metadata) {
   if (core_.gate->caught_up()) update(storage_table_, storage_quotas_);
 }
 
-void Tenants::Look() {
-  full_pools_ = pools_.Look();
+void Tenants::Poll() {
+  full_pools_ = pools_.Poll();
   if (storage_quotas_.limits_topics() || storage_quotas_.limits_groups()) MeasureUsage();
 }
 

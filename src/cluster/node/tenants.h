@@ -50,7 +50,7 @@ class Tenants {
   // ---- on the controller's loop ----
   void Follow(const Metadata& metadata);
   // Call it every second.
-  void Look();
+  void Poll();
   // Lines for `cairn cluster why`; "" if there is no finding, and no limit is reached.
   std::string Trouble() const;
 

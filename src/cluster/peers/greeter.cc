@@ -10,8 +10,8 @@
 
 namespace cairn::cluster {
 
-void Greeter::Look(std::set<std::string> addresses, bool alone) {
-  if (alone) addresses.insert(told_.begin(), told_.end());
+void Greeter::Poll(std::set<std::string> addresses, bool alone) {
+  if (alone) addresses.insert(learned_.begin(), learned_.end());
   std::erase_if(tries_, [&](const auto& entry) { return !addresses.contains(entry.first); });
   if (!alone) {
     std::erase_if(addresses, [this](const std::string& address) {
@@ -34,8 +34,8 @@ void Greeter::OnAnswer(const std::string& address, const absl::StatusOr<std::str
                      dependencies_.clock->MonotonicNs());
   if (!answer.ok()) return;
   std::istringstream lines(*answer);
-  for (std::string line; told_.size() < kMaxNodes && std::getline(lines, line);) {
-    if (!line.empty() && line.size() <= kMaxAddressBytes) told_.insert(std::move(line));
+  for (std::string line; learned_.size() < kMaxNodes && std::getline(lines, line);) {
+    if (!line.empty() && line.size() <= kMaxAddressBytes) learned_.insert(std::move(line));
   }
 }
 

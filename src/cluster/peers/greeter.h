@@ -42,7 +42,7 @@ class Greeter {
 
   // Greets the addresses that were not greeted yet. With `alone` it greets all of them on every
   // call. Call it about once a second.
-  void Look(std::set<std::string> addresses, bool alone);
+  void Poll(std::set<std::string> addresses, bool alone);
 
  private:
   void OnAnswer(const std::string& address, const absl::StatusOr<std::string>& answer);
@@ -50,7 +50,7 @@ class Greeter {
   const Dependencies dependencies_;
   JoinSchedule schedule_;
   std::map<std::string, int> tries_;  // by address; kMaxTries: greeted, or given up
-  std::set<std::string> told_;        // addresses from the answers
+  std::set<std::string> learned_;     // addresses from the answers
   env::Scope scope_;
 };
 

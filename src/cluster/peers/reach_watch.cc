@@ -24,7 +24,7 @@ constexpr int64_t kGossipMs = 10'000;
 ReachWatch::ReachWatch(const Dependencies& dependencies)
     : dependencies_(dependencies), since_ms_(NowMs()), scope_(*dependencies.loop) {}
 
-ReachReport ReachWatch::Look(const Metadata& metadata,
+ReachReport ReachWatch::Poll(const Metadata& metadata,
                              const std::map<NodeId, GossipObservation>& gossip) {
   const int64_t now_ms = NowMs();
   ReachReport report;

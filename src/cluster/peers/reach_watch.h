@@ -32,7 +32,7 @@ class ReachWatch {
 
   // Returns the current state, based on received messages, gossip and occasional large probes. Call
   // it every second.
-  ReachReport Look(const Metadata& metadata, const std::map<NodeId, GossipObservation>& gossip);
+  ReachReport Poll(const Metadata& metadata, const std::map<NodeId, GossipObservation>& gossip);
 
  private:
   struct Probes {

@@ -134,12 +134,12 @@ std::vector<Wait> NetworkFaults::Waits() const {
           others, [](const auto& a, const auto& b) { return a.second.size() < b.second.size(); });
       std::set<NodeId> hubs = {hub->first};
       if (hub->second.size() == 1) hubs.insert(*hub->second.begin());
-      Faults told;
+      Faults reported;
       for (const auto& [ends, link] : left) {
-        if (ends.first == hub->first || ends.second == hub->first) told.emplace(ends, link);
+        if (ends.first == hub->first || ends.second == hub->first) reported.emplace(ends, link);
       }
-      std::erase_if(left, [&](const auto& one) { return told.contains(one.first); });
-      waits.push_back(Describe(hubs, told));
+      std::erase_if(left, [&](const auto& one) { return reported.contains(one.first); });
+      waits.push_back(Describe(hubs, reported));
     }
   }
   return waits;

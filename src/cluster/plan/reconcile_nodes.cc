@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_split.h"
 #include "base/strings.h"
-#include "cluster/plan/bonds.h"
+#include "cluster/plan/memberships.h"
 #include "cluster/plan/next_step.h"
 #include "cluster/plan/reconcile_round.h"
 #include "cluster/plan/validate.h"
@@ -168,8 +168,9 @@ class NodeReconciler {
       round_.waits.Note(
           text, base::StrCat("is draining: ", Plural(static_cast<size_t>(replicas), "replica"),
                              " must move to other nodes"));
-    } else if (const Bonds bonds = BondsOf(metadata_, observed_, node.id); !bonds.none()) {
-      round_.waits.Note(text, base::StrCat("is draining: ", Describe(metadata_, bonds)));
+    } else if (const Memberships memberships = MembershipsOf(metadata_, observed_, node.id);
+               !memberships.none()) {
+      round_.waits.Note(text, base::StrCat("is draining: ", Describe(metadata_, memberships)));
     } else if (!node.stays_when_drained || node.fence != Fence::kNone ||
                metadata_.IsReplaced(node)) {
       round_.plan.commands.emplace_back(RemoveNode{node.id, observed_.wall_ms});

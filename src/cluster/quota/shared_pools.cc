@@ -30,7 +30,7 @@ std::map<std::string, base::PoolUsage> SharedPools::Usage() const {
   return all;
 }
 
-std::vector<std::string> SharedPools::Look() {
+std::vector<std::string> SharedPools::Poll() {
   const auto all = Usage();
   std::vector<std::string> lines;
   const base::MutexLock lock(mutex_);

@@ -35,7 +35,7 @@ class SharedPools {
   std::map<std::string, base::PoolUsage> Usage() const;
 
   // Call it every second. Returns a line for each pool that stays almost full.
-  std::vector<std::string> Look();
+  std::vector<std::string> Poll();
 
  private:
   struct Entry {

@@ -61,7 +61,7 @@ void RemoteLog::RaiseEnds(Offset high_watermark, const broker::LogEnds& ends) {
 bool RemoteLog::KnowsEnds() {
   {
     const base::MutexLock lock(mutex_);
-    if (told_ms_ >= 0 && NowMs() - told_ms_ <= kFreshMs) return true;
+    if (answered_ms_ >= 0 && NowMs() - answered_ms_ <= kFreshMs) return true;
     if (std::exchange(asks_for_ends_, true)) return false;
   }
   // The callback keeps this log alive until its reader asks again.
@@ -265,7 +265,7 @@ void RemoteLog::OnRecords(WaitId id, Offset from, int64_t asked_ms,
 }
 
 void RemoteLog::Note(const ReadAnswer& answer) {
-  told_ms_ = NowMs();
+  answered_ms_ = NowMs();
   log_start_ = answer.log_start;
   const Offset end = answer.high_watermark;
   NoteEnds(end, answer.ends.value_or(broker::LogEnds{end, end, end}));

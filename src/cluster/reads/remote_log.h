@@ -129,7 +129,7 @@ class RemoteLog : public std::enable_shared_from_this<RemoteLog> {
   Offset high_watermark_ CAIRN_GUARDED_BY(mutex_);
   broker::LogEnds ends_ CAIRN_GUARDED_BY(mutex_);
   Offset deletions_before_ CAIRN_GUARDED_BY(mutex_);
-  int64_t told_ms_ CAIRN_GUARDED_BY(mutex_) = -1;  // of the last answer; -1: none
+  int64_t answered_ms_ CAIRN_GUARDED_BY(mutex_) = -1;  // of the last answer; -1: none
   bool asks_for_ends_ CAIRN_GUARDED_BY(mutex_) = false;
   bool drops_expired_ CAIRN_GUARDED_BY(mutex_) = false;  // a timer runs
   std::deque<Held> held_ CAIRN_GUARDED_BY(mutex_);       // the newest last

@@ -60,10 +60,10 @@ Arranger::Arranger(Dependencies dependencies, const std::vector<GroupId>& held, 
 void Arranger::Follow(std::shared_ptr<const MetadataView> view) {
   const auto before = std::exchange(view_, std::move(view));
   if (dependencies_.gate->caught_up()) {
-    for (const GroupId group : std::exchange(outdated_, {})) Look(group);
+    for (const GroupId group : std::exchange(outdated_, {})) Arrange(group);
   }
   const auto look_at = [this](const Topic& topic) {
-    for (size_t i = 0; i < topic.partitions.size(); ++i) Look(topic.group(i));
+    for (size_t i = 0; i < topic.partitions.size(); ++i) Arrange(topic.group(i));
   };
   const auto change = [this](const Topic& topic) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -75,7 +75,7 @@ void Arranger::Follow(std::shared_ptr<const MetadataView> view) {
     std::vector<GroupId> known;
     known.reserve(lives_.size());
     for (const auto& [group, life] : lives_) known.push_back(group);
-    for (const GroupId group : known) Look(group);
+    for (const GroupId group : known) Arrange(group);
     for (const auto& [number, topic] : view_->metadata.topics) {
       look_at(topic);
       change(topic);  // an open replica has the settings of older metadata
@@ -92,7 +92,7 @@ void Arranger::Follow(std::shared_ptr<const MetadataView> view) {
 
 void Arranger::Tidy() {
   for (auto& [group, looks] : asking_) ++looks;
-  for (const GroupId group : std::exchange(restless_, {})) Look(group);
+  for (const GroupId group : std::exchange(restless_, {})) Arrange(group);
 }
 
 std::optional<GroupId> Arranger::WaitsForArchive() const {
@@ -117,7 +117,7 @@ void Arranger::BeginAnew(GroupId group) {
 }
 
 // Takes the group's next step on this node, if there is one.
-void Arranger::Look(GroupId group) {
+void Arranger::Arrange(GroupId group) {
   if (scope_.stopped() || view_ == nullptr) return;
   const Metadata& metadata = view_->metadata;
   const Topic* const topic = metadata.FindTopic(TopicOf(group));
@@ -236,7 +236,7 @@ void Arranger::OnOpened(GroupId group, bool founds) {
   if (IsWorthAnotherTry(*hosted)) {
     restless_.insert(group);
   } else {
-    Look(group);
+    Arrange(group);
   }
   if (!founds || hosted->replica == nullptr) return;
   for (const int64_t after_ms : kCampaignAfterMs) {
@@ -252,7 +252,7 @@ void Arranger::Close(GroupId group, const absl::Status& why, uint64_t parting) {
   dependencies_.host->Close(group, why, scope_.Bind([this, group] {
     Life& life = lives_[group];
     life.state = life.parting == 0 ? State::kHeld : State::kLeaving;
-    Look(group);
+    Arrange(group);
   }));
 }
 
@@ -290,12 +290,12 @@ void Arranger::OnRemoved(GroupId group, const absl::Status& removed) {
   if (!scope_.stopped()) RemoveNext();
   if (removed.ok()) {
     lives_.erase(group);
-    return Look(group);  // it may be wanted again
+    return Arrange(group);  // it may be wanted again
   }
   Life& life = lives_[group];
   life.state = State::kRefused;
   restless_.insert(group);
-  if (!std::exchange(life.refusal_told, true)) dependencies_.not_removed(group, removed);
+  if (!std::exchange(life.refusal_logged, true)) dependencies_.not_removed(group, removed);
 }
 
 void Arranger::AskGroup(GroupId group, const Life& life, const PartitionInfo& partition) {
@@ -349,7 +349,7 @@ void Arranger::OnMembers(GroupId group, uint64_t parting, const GroupMembers& me
     });
   } else if (life.state == State::kLeaving) {
     life = Life{};  // it was let in again
-    Look(group);
+    Arrange(group);
   }
 }
 

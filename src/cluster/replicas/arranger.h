@@ -98,12 +98,12 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
     uint64_t parting = 0;  // numbers the departures, to detect late answers
     // of a replica that is being removed
     std::optional<consensus::StableStore::Departure> departure;
-    bool refusal_told = false;
+    bool refusal_logged = false;
     bool begins_anew = false;                    // BeginAnew
     consensus::ForcedConfiguration forced = {};  // confirmed, for the next opening only
   };
 
-  void Look(GroupId group);
+  void Arrange(GroupId group);
   void LookAtOpen(GroupId group, const PartitionInfo* partition);
   void Open(GroupId group, const Topic& topic, const PartitionInfo& partition, bool held);
   void OpenHere(broker::ReplicaSpec spec, bool founds);

@@ -31,9 +31,9 @@ constexpr uint64_t kMinPassFreeBytes = 512 << 10;
 constexpr uint64_t kPassFloorBytes = 2 * consensus::kReservedFreeBytes;
 constexpr uint64_t kReservePassFloorBytes = consensus::kReservedFreeBytes / 2;
 // A lack of disk space is reported sooner than other delays.
-constexpr int64_t kNoRoomToldMs = 30'000;
+constexpr int64_t kNoRoomReportMs = 30'000;
 // Operators are told when a log has waited this long for its pass.
-constexpr int64_t kWaitingToldMs = 3'600'000;
+constexpr int64_t kWaitingReportMs = 3'600'000;
 
 // A log of a few control entries brings no old record back.
 bool IsEmpty(const log::Log& log) { return log.end_offset() == log.first().offset; }
@@ -204,7 +204,7 @@ env::Executor& Compactor::ReaderOf(GroupId group) const {
   return shard.reader != nullptr ? *shard.reader : *shard.disk;
 }
 
-void Compactor::Look(const Metadata& metadata, bool may_clean) {
+void Compactor::Poll(const Metadata& metadata, bool may_clean) {
   if (scope_.stopped()) return;
   const int64_t now_ms = NowMs();
   const int64_t passed_ms = looked_ms_ == 0 ? 0 : now_ms - looked_ms_;
@@ -403,10 +403,10 @@ void Compactor::CleanUpTo(GroupId group, Offset offset) {
 std::string Compactor::trouble() const {
   const bool no_room = std::ranges::any_of(places_, [this](const auto& one) {
     const Place& place = one.second;
-    return place.no_room && place.due_ms && looked_ms_ - *place.due_ms >= kNoRoomToldMs;
+    return place.no_room && place.due_ms && looked_ms_ - *place.due_ms >= kNoRoomReportMs;
   });
   if (no_room) return "its disk has too little space for compaction";
-  if (dependencies_.counters->waiting_ms < kWaitingToldMs) return "";
+  if (dependencies_.counters->waiting_ms < kWaitingReportMs) return "";
   return "its log compaction is more than an hour behind";
 }
 

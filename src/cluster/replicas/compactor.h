@@ -55,7 +55,7 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
 
   // Tells the leaders how far the local logs are clean, and begins a pass if one is due. Call it
   // about once a second. `may_clean`: every node's version supports compacted logs.
-  void Look(const Metadata& metadata, bool may_clean);
+  void Poll(const Metadata& metadata, bool may_clean);
   void Stop() { scope_.Stop(); }
 
   // The offset up to which the local log is clean; nullopt while unknown.
@@ -112,7 +112,7 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
   GroupId last_;           // had the last pass, so other groups come first
   int64_t looked_ms_ = 0;
   int64_t reported_ms_ = 0;
-  // The replicas that were due in the last Look and have not had their turn since.
+  // The replicas that were due in the last Poll and have not had their turn since.
   std::deque<std::pair<GroupId, broker::TopicSettings>> candidates_;
 };
 

@@ -14,7 +14,7 @@
 #include "cluster/plan/features.h"
 #include "cluster/plan/loss_plan.h"
 #include "cluster/plan/placement.h"
-#include "cluster/upkeep/foreseen.h"
+#include "cluster/upkeep/projected_metadata.h"
 #include "consensus/raft/core_state.h"
 #include "consensus/raft/stable_store.h"
 #include "env/files.h"
@@ -83,7 +83,7 @@ class Recoverer {
     CAIRN_ASSIGN_OR_RETURN(auto opened,
                            controller.Open(stable_, directory_.identity().cluster_id, NodeId()));
     CAIRN_RETURN_IF_ERROR(opened.state.status());
-    metadata_ = Foreseen(*controller.view(), *opened.log);
+    metadata_ = ProjectMetadata(*controller.view(), *opened.log);
     CAIRN_RETURN_IF_ERROR(opened.log->Close());
     return *std::move(opened.state);
   }

@@ -26,7 +26,7 @@ ClockWatch::ClockWatch(Dependencies dependencies, int64_t right_ms, int64_t last
   if (right_ms != 0) right_at_zero_ms_ = right_ms - NowMs();
 }
 
-void ClockWatch::Look(const Metadata& metadata) {
+void ClockWatch::Poll(const Metadata& metadata) {
   // A node that has just joined does not know the other nodes yet.
   if (metadata.FindNode(dependencies_.self) == nullptr) return;
   others_.clear();
@@ -40,7 +40,7 @@ void ClockWatch::Look(const Metadata& metadata) {
     return !others_.contains(said.first) || NowMs() - said.second.at_ms > kFreshMs;
   });
   if (store_said_ && NowMs() - store_said_->at_ms > kFreshMs) store_said_.reset();
-  // Without any reading the node cannot judge, so it asks on every Look.
+  // Without any reading the node cannot judge, so it asks on every Poll.
   if (!asked_ms_ || said_.empty() || NowMs() - *asked_ms_ >= kAskEveryMs) {
     asked_ms_ = NowMs();
     for (const auto& [node, text] : others_) Ask(node);

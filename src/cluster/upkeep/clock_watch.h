@@ -45,11 +45,11 @@ class ClockWatch : public std::enable_shared_from_this<ClockWatch> {
   ClockWatch(Dependencies dependencies, int64_t right_ms, int64_t last_run_ms);
 
   // Call it every second.
-  void Look(const Metadata& metadata);
+  void Poll(const Metadata& metadata);
   // An operator confirms the clock. `done` runs on the loop when the time is on disk. Errors:
   // FAILED_PRECONDITION when other clocks disagree; those of the disk.
   void Confirm(absl::AnyInvocable<void(absl::Status)> done);
-  // As ClockDesk::TakeStoreClock.
+  // As ClockService::TakeStoreClock.
   void TakeStoreClock(int64_t ahead_ms, int64_t uncertainty_ms);
   // Describes the fault. Empty: the clock is correct, or cannot be judged yet.
   const std::string& trouble() const { return trouble_; }

@@ -54,7 +54,7 @@ void DiskWatch::Set(absl::Status status) {
   state_.status = std::move(status);
 }
 
-void DiskWatch::Look() {
+void DiskWatch::Poll() {
   ++looks_;
   if (probing_) {
     if (const uint64_t finished = dependencies_.finished(); finished != finished_) {
@@ -65,7 +65,7 @@ void DiskWatch::Look() {
     return Set(absl::UnavailableError(
         base::StrCat("its disk hangs: a small write has been pending for ", looks_, " s")));
   }
-  // A failed probe is repeated with the next Look.
+  // A failed probe is repeated with the next Poll.
   if (looks_ < kProbeEvery && state().status.ok()) return;
   probing_ = true;
   looks_ = 0;

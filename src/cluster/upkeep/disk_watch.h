@@ -47,12 +47,12 @@ class DiskWatch : public std::enable_shared_from_this<DiskWatch> {
   explicit DiskWatch(Dependencies dependencies);
 
   // Call it every second, on the loop.
-  void Look();
+  void Poll();
 
   DiskState state() const;  // any thread
 
  private:
-  // Counted in calls of Look, about one a second. A paused process makes no calls, so it does not
+  // Counted in calls of Poll, about one a second. A paused process makes no calls, so it does not
   // mistake the pause for a hung disk.
   static constexpr int kProbeEvery = 3;
 

@@ -7,12 +7,12 @@
 #include "base/error_info.h"
 #include "base/strings.h"
 #include "cluster/peers/peer_calls.h"
-#include "cluster/plan/bonds.h"
 #include "cluster/plan/command_gate.h"
 #include "cluster/plan/controller_target.h"
 #include "cluster/plan/features.h"
 #include "cluster/plan/group_id.h"
 #include "cluster/plan/lost_majority.h"
+#include "cluster/plan/memberships.h"
 #include "cluster/plan/next_step.h"
 #include "consensus/raft/raft_replica.h"
 
@@ -247,12 +247,13 @@ absl::Status Supervisor::CheckLetGo(NodeId node) {
   }
   LookWhoIsUnwanted(view->metadata, NowMs());
   if (!observed_.unwanted_since_ms.contains(node)) return absl::OkStatus();
-  const Bonds bonds = BondsOf(view->metadata, observed_, node);
-  if (bonds.none()) return absl::OkStatus();
-  return base::MakeError(absl::StatusCode::kFailedPrecondition,
-                         base::StrCat(view->metadata.NodeText(node), " cannot be removed yet: ",
-                                      Describe(view->metadata, bonds), "; try again in a moment"),
-                         base::reason::kNodeInUse, {{"node_id", base::StrCat(node.value())}});
+  const Memberships memberships = MembershipsOf(view->metadata, observed_, node);
+  if (memberships.none()) return absl::OkStatus();
+  return base::MakeError(
+      absl::StatusCode::kFailedPrecondition,
+      base::StrCat(view->metadata.NodeText(node), " cannot be removed yet: ",
+                   Describe(view->metadata, memberships), "; try again in a moment"),
+      base::reason::kNodeInUse, {{"node_id", base::StrCat(node.value())}});
 }
 
 void Supervisor::Reconcile(const MetadataView& view, int64_t now_ms) {
@@ -304,9 +305,9 @@ void Supervisor::SendRoom(int64_t now_ms) {
   const DiskState disk = dependencies_.disk();
   if (controller.value() == 0 || !disk.free_bytes) return;
   // A new controller knows nothing yet.
-  if (controller == told_room_to_ && now_ms - told_room_ms_ < kRoomEveryMs) return;
-  told_room_to_ = controller;
-  told_room_ms_ = now_ms;
+  if (controller == reported_room_to_ && now_ms - reported_room_ms_ < kRoomEveryMs) return;
+  reported_room_to_ = controller;
+  reported_room_ms_ = now_ms;
   RoomReport report{.free_bytes = *disk.free_bytes};
   if (disk.use) report.disk = *disk.use;
   for (const auto& hosted : dependencies_.host->All()) {
@@ -333,10 +334,10 @@ void Supervisor::TakeRoom(NodeId from, const RoomReport& report) {
 void Supervisor::SendReach(const Metadata& metadata) {
   const NodeId controller = LastController();
   ReachReport report =
-      reach_watch_.Look(metadata, dependencies_.gossip ? dependencies_.gossip()
+      reach_watch_.Poll(metadata, dependencies_.gossip ? dependencies_.gossip()
                                                        : std::map<NodeId, GossipObservation>());
-  if (report.links.empty() && !std::exchange(told_unreached_, false)) return;
-  told_unreached_ = !report.links.empty();
+  if (report.links.empty() && !std::exchange(reported_unreached_, false)) return;
+  reported_unreached_ = !report.links.empty();
   if (controller.value() != 0)
     dependencies_.peers->Notify<calls::Reach>(controller, std::move(report));
 }
@@ -376,7 +377,7 @@ void Supervisor::ForgetDamage(int64_t now_ms) {
 void Supervisor::OnLeading(GroupId group, Term term) {
   led_.push_back({group, term});
   groups_.Visit(group);
-  told_room_to_ = NodeId();  // the controller may not know the size of this log
+  reported_room_to_ = NodeId();  // the controller may not know the size of this log
 }
 
 // Leaders announce their groups to nodes without a replica. They do so after each change, and

@@ -161,8 +161,8 @@ class Supervisor {
   std::vector<absl::AnyInvocable<void()>> when_heard_;
   NodeId reported_to_;
   int64_t reported_ms_ = 0;
-  NodeId told_room_to_;
-  int64_t told_room_ms_ = 0;
+  NodeId reported_room_to_;
+  int64_t reported_room_ms_ = 0;
   int64_t reconciled_ms_ = 0;
   int64_t forgotten_ms_ = 0;
   int64_t balanced_ms_ = 0;
@@ -178,7 +178,7 @@ class Supervisor {
   };
   std::map<NodeId, DamageSaid> damage_;
   ReachWatch reach_watch_;
-  bool told_unreached_ = false;
+  bool reported_unreached_ = false;
   NodeId last_controller_;
   std::map<NodeId, int64_t> reach_said_ms_;  // of Observed::unreached
   std::vector<LedGroup> led_;                // to be announced

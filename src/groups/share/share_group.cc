@@ -291,12 +291,12 @@ void ShareGroup::AnswerWatch(Agent& agent) {
 
 // ---- time ----
 
-int64_t ShareGroup::next_look_ns() const {
+int64_t ShareGroup::next_poll_ns() const {
   const bool waits_for_tick = is_frozen_ || queue_.due_ms() >= next_tick_ms_;
   return (waits_for_tick ? next_tick_ms_ : queue_.due_ms() + kShareTimerSlackMs) * kNsPerMs;
 }
 
-void ShareGroup::Look(int64_t /*now_ns*/) {
+void ShareGroup::Poll(int64_t /*now_ns*/) {
   const int64_t now_ms = Refresh().now_ms;
   const bool ticks = now_ms >= next_tick_ms_;
   if (ticks) next_tick_ms_ = now_ms + kShareTickMs;

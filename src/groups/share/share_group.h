@@ -45,7 +45,7 @@ class ShareGroup final : public AnyGroup {
     std::function<void(Done done)> confirm;
     std::function<bool()> is_read_only;
     std::function<bool(size_t growth, base::Claim claim)> has_room;
-    std::function<void()> reschedule;  // next_look_ns() may be earlier now
+    std::function<void()> reschedule;  // next_poll_ns() may be earlier now
   };
 
   ShareGroup(Dependencies dependencies, const ShareTable& stored);
@@ -89,8 +89,8 @@ class ShareGroup final : public AnyGroup {
     return ErrorCode::kUnknownGroup;
   }
   void Dismiss(ErrorCode error) override;
-  void Look(int64_t now_ns) override;
-  int64_t next_look_ns() const override;
+  void Poll(int64_t now_ns) override;
+  int64_t next_poll_ns() const override;
 
  private:
   // What the group knows of a node with workers.

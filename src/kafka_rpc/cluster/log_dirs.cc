@@ -23,14 +23,14 @@ bool IsAsked(const DescribeLogDirsRequest& request, std::string_view topic, int3
 }
 
 DescribeLogDirsResponse::Partition Measure(const broker::HostedReplica& hosted, int32_t partition) {
-  DescribeLogDirsResponse::Partition told{.partition = partition};
-  if (hosted.replica == nullptr) return told;  // it could not be opened
+  DescribeLogDirsResponse::Partition result{.partition = partition};
+  if (hosted.replica == nullptr) return result;  // it could not be opened
   const auto log = hosted.log();
-  told.size_bytes = static_cast<int64_t>(log->size_bytes());
+  result.size_bytes = static_cast<int64_t>(log->size_bytes());
   const Offset committed = hosted.partition->high_watermark();
   const Offset end = log->end_offset();
-  if (committed > end) told.lag = static_cast<int64_t>(committed.value() - end.value());
-  return told;
+  if (committed > end) result.lag = static_cast<int64_t>(committed.value() - end.value());
+  return result;
 }
 
 void MeasureDisk(const cluster::Node& node, DescribeLogDirsResponse::Result& directory) {

@@ -23,9 +23,9 @@ DescribeQuorumResponse::Partition DescribeControllerGroup(const Services& servic
   const auto known = services.node.metadata();
   const auto end = static_cast<int64_t>(known->applied.value());
   const int64_t now_ms = services.clock.WallMs();
-  DescribeQuorumResponse::Partition told{.leader_id = view.leader.value(),
-                                         .leader_epoch = services.node.controller_term().value(),
-                                         .high_watermark = end};
+  DescribeQuorumResponse::Partition result{.leader_id = view.leader.value(),
+                                           .leader_epoch = services.node.controller_term().value(),
+                                           .high_watermark = end};
   for (const consensus::Member& member : view.configuration.members()) {
     DescribeQuorumResponse::Replica replica{.id = member.node.value()};
     if (const auto* node = known->metadata.FindNode(member.node)) replica.directory_id = node->uuid;
@@ -36,10 +36,10 @@ DescribeQuorumResponse::Partition DescribeControllerGroup(const Services& servic
       if (seen->second.reachable) replica.fetched_ms = now_ms;
     }
     if (view.KeepsUp(member.node)) replica.caught_up_ms = now_ms;
-    (member.role == consensus::MemberRole::kVoter ? told.voters : told.observers)
+    (member.role == consensus::MemberRole::kVoter ? result.voters : result.observers)
         .push_back(replica);
   }
-  return told;
+  return result;
 }
 
 // The nodes of the voters. They borrow from `addresses`.
@@ -71,14 +71,14 @@ void Handle(const Services& services, const CallPtr& call,
   }
   services.node.reports().Report(
       [&services, call](const absl::StatusOr<cluster::ClusterReport>& report) {
-        DescribeQuorumResponse::Partition told{.error = Code(ErrorCode::kNotLeader)};
+        DescribeQuorumResponse::Partition result{.error = Code(ErrorCode::kNotLeader)};
         if (report.ok() && report->groups.contains(cluster::kControllerGroup)) {
-          told = DescribeControllerGroup(services, report->groups.at(cluster::kControllerGroup));
+          result = DescribeControllerGroup(services, report->groups.at(cluster::kControllerGroup));
         }
-        if (!report.ok()) told.error_text = base::StdView(report.status().message());
+        if (!report.ok()) result.error_text = base::StdView(report.status().message());
         std::deque<env::HostPort> addresses;
-        call->Answer(DescribeQuorumResponse{.topics = {{kMetadataTopic, {told}}},
-                                            .nodes = VoterNodes(services, told, addresses)});
+        call->Answer(DescribeQuorumResponse{.topics = {{kMetadataTopic, {result}}},
+                                            .nodes = VoterNodes(services, result, addresses)});
       });
 }
 

@@ -371,8 +371,8 @@ void Connection::ForEachUnanswered(Do what) {
   for (const auto& call : std::deque<std::shared_ptr<Call>>(unanswered_)) what(*call);
 }
 
-void Connection::Look(int64_t now) {
-  ForEachUnanswered([now](Call& call) { call.Look(now); });
+void Connection::Poll(int64_t now) {
+  ForEachUnanswered([now](Call& call) { call.Poll(now); });
   if (socket_ == nullptr) return;
   if (token_ && token_->is_withdrawn()) {
     return Refuse("the signing key or issuer of the client's token was removed or changed");

@@ -53,7 +53,7 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   void Start(std::string received, int64_t opened_ns);
 
   // Closes the connection when nothing has happened on it for too long.
-  void Look(int64_t now_ns);
+  void Poll(int64_t now_ns);
 
   // Begins no more requests; closes when those under way are answered.
   void Drain();

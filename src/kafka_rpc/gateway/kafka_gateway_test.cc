@@ -26,9 +26,9 @@ class KafkaGatewayTest : public ClusterFixture {
   void SetUp() override {
     ClusterFixture::SetUp();
     const std::string log = log_lines_.str();
-    const std::string told = R"(reach the whole cluster","address":")";
-    for (size_t at = log.find(told); at != std::string::npos; at = log.find(told, at + 1)) {
-      const size_t begin = at + told.size();
+    const std::string logged = R"(reach the whole cluster","address":")";
+    for (size_t at = log.find(logged); at != std::string::npos; at = log.find(logged, at + 1)) {
+      const size_t begin = at + logged.size();
       gateways_.push_back(log.substr(begin, log.find('"', begin) - begin));
     }
     ASSERT_EQ(gateways_.size(), kNodes) << log;
@@ -107,17 +107,17 @@ TEST_F(KafkaGatewayTest, TheReplicaListHasTheReplicationFactorWhileANodeIsAway) 
   kafka::MetadataRequest request;
   request.topics.emplace();
   Ask<kafka::MetadataResponse>(gateways_[0], request, 9,
-                               [](const auto& told) { return told.nodes.size() == 2; });
+                               [](const auto& logged) { return logged.nodes.size() == 2; });
   kafka::CreateTopicsRequest create;
   create.topics.push_back({.name = "orders", .partition_count = 1, .replication_factor = 3});
-  Ask<kafka::CreateTopicsResponse>(gateways_[0], create, 7, [](const auto& told) {
-    const auto error = static_cast<kafka::ErrorCode>(told.topics.at(0).error);
+  Ask<kafka::CreateTopicsResponse>(gateways_[0], create, 7, [](const auto& logged) {
+    const auto error = static_cast<kafka::ErrorCode>(logged.topics.at(0).error);
     return error == kafka::ErrorCode::kNone || error == kafka::ErrorCode::kTopicExists;
   });
   request.topics = {{.name = "orders"}};
-  const auto answer = Ask<kafka::MetadataResponse>(gateways_[0], request, 9, [](const auto& told) {
-    return !told.topics.at(0).partitions.empty();
-  });
+  const auto answer = Ask<kafka::MetadataResponse>(
+      gateways_[0], request, 9,
+      [](const auto& logged) { return !logged.topics.at(0).partitions.empty(); });
   const auto& partition = (*answer)->topics.at(0).partitions.at(0);
   EXPECT_EQ(std::set(partition.replicas.begin(), partition.replicas.end()).size(), 3u);
   EXPECT_EQ(partition.in_sync.size(), 2u);
@@ -203,7 +203,7 @@ TEST_F(KafkaGatewayTest, AnswersForGroupsThatOtherNodesCoordinate) {
 TEST_F(KafkaGatewayTest, ShowsTheLogDirectoryOfEveryNode) {
   const auto answer = Ask<kafka::DescribeLogDirsResponse>(
       gateways_[0], kafka::DescribeLogDirsRequest(), 5,
-      [](const auto& told) { return told.results.size() == kNodes; });
+      [](const auto& logged) { return logged.results.size() == kNodes; });
   int node = 0;
   for (const auto& result : (*answer)->results) {
     EXPECT_TRUE(result.directory.starts_with("node-" + std::to_string(++node) + ":/"))

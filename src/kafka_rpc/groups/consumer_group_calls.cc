@@ -213,19 +213,19 @@ ConsumerGroupDescribeResponse::Group Show(Description& into, const ConsumerGroup
                                              .assignor = into.Keep(group.assignor())};
   const std::map<base::Uuid, std::string> names = group.TopicNames();
   for (const auto& [id, member] : group.members()) {
-    auto& told = shown.members.emplace_back();
-    told.member = into.Keep(id);
-    if (!member.stored.instance.empty()) told.instance = into.Keep(member.stored.instance);
-    if (member.stored.rack) told.rack_id = into.Keep(*member.stored.rack);
-    told.member_epoch = member.stored.epoch;
-    told.client_id = into.Keep(member.stored.client_id);
-    told.host = into.Keep(member.stored.client_host);
+    auto& result = shown.members.emplace_back();
+    result.member = into.Keep(id);
+    if (!member.stored.instance.empty()) result.instance = into.Keep(member.stored.instance);
+    if (member.stored.rack) result.rack_id = into.Keep(*member.stored.rack);
+    result.member_epoch = member.stored.epoch;
+    result.client_id = into.Keep(member.stored.client_id);
+    result.host = into.Keep(member.stored.client_host);
     for (const std::string& topic : member.stored.topics)
-      told.topic_names.push_back(into.Keep(topic));
-    if (!member.stored.regex.empty()) told.topic_regex = into.Keep(member.stored.regex);
-    told.assignment = Show(into, member.assigned, names);
-    told.target = Show(into, member.target, names);
-    told.type = member.is_classic() ? kClassicMember : kConsumerMember;
+      result.topic_names.push_back(into.Keep(topic));
+    if (!member.stored.regex.empty()) result.topic_regex = into.Keep(member.stored.regex);
+    result.assignment = Show(into, member.assigned, names);
+    result.target = Show(into, member.target, names);
+    result.type = member.is_classic() ? kClassicMember : kConsumerMember;
   }
   return shown;
 }

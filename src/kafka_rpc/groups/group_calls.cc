@@ -98,10 +98,10 @@ void AnswerJoin(const CallPtr& call, std::string_view group, const groups::JoinA
   response.member = answer.member;
   response.skip_assignment = answer.skip_assigning;
   for (const groups::JoinAnswer::Member& member : answer.members) {
-    auto& told = response.members.emplace_back();
-    told.member = member.id;
-    if (!member.instance.empty()) told.instance = member.instance;
-    told.metadata = {member.metadata};
+    auto& result = response.members.emplace_back();
+    result.member = member.id;
+    if (!member.instance.empty()) result.instance = member.instance;
+    result.metadata = {member.metadata};
   }
   call->Answer(response);
 }

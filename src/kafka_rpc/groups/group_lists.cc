@@ -19,12 +19,12 @@ using kafka::ListGroupsRequest;
 using kafka::ListGroupsResponse;
 
 DescribeGroupsResponse::Group Show(const Coordinator::Description& of) {
-  DescribeGroupsResponse::Group told{.group = of.group.id,
-                                     .state = of.state,
-                                     .protocol_type = of.group.protocol_type,
-                                     .protocol = of.group.protocol};
+  DescribeGroupsResponse::Group result{.group = of.group.id,
+                                       .state = of.state,
+                                       .protocol_type = of.group.protocol_type,
+                                       .protocol = of.group.protocol};
   for (const groups::GroupMember& member : of.group.members) {
-    auto& shown = told.members.emplace_back();
+    auto& shown = result.members.emplace_back();
     shown.member = member.id;
     if (!member.instance.empty()) shown.instance = member.instance;
     shown.client_id = member.client_id;
@@ -34,7 +34,7 @@ DescribeGroupsResponse::Group Show(const Coordinator::Description& of) {
     }
     shown.assignment = {member.assignment};
   }
-  return told;
+  return result;
 }
 
 // Whether somebody who asked for these wants this one; for none: all. In any letter case.

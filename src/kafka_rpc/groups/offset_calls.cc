@@ -171,9 +171,9 @@ std::vector<groups::CommittedOffset> Sift(const Services& services, const Call& 
     const std::string_view name = by_id ? names->Find(topic.topic_id) : topic.name;
     const bool unknown_id = by_id && name.empty();
     const bool allowed = !unknown_id && call.Permits(operations::kUseTopicInGroup, name);
-    auto& told = response.topics.emplace_back();
-    told.name = topic.name;
-    told.topic_id = topic.topic_id;
+    auto& result = response.topics.emplace_back();
+    result.name = topic.name;
+    result.topic_id = topic.topic_id;
     for (const auto& partition : topic.partitions) {
       const cluster::Topic* known = FindTopic(*view, name, partition.partition);
       const std::string_view metadata = partition.metadata.value_or("");
@@ -192,7 +192,7 @@ std::vector<groups::CommittedOffset> Sift(const Services& services, const Call& 
                            .epoch = partition.leader_epoch,
                            .metadata = std::string(metadata)});
       }
-      told.partitions.push_back({.partition = partition.partition, .error = Code(error)});
+      result.partitions.push_back({.partition = partition.partition, .error = Code(error)});
     }
   }
   return offsets;
@@ -234,8 +234,8 @@ std::vector<groups::GoneRecord::Offset> OffsetsToDelete(const Services& services
   const auto view = services.node.metadata();
   std::vector<groups::GoneRecord::Offset> offsets;
   for (const OffsetDeleteRequest::Topic& topic : request.topics) {
-    auto& told = response.topics.emplace_back();
-    told.name = topic.name;
+    auto& result = response.topics.emplace_back();
+    result.name = topic.name;
     const bool permitted = call.Permits(operations::kUseTopicInGroup, topic.name);
     const bool is_read = !subscribed || subscribed->contains(topic.name);
     for (const auto& [partition] : topic.partitions) {
@@ -244,7 +244,7 @@ std::vector<groups::GoneRecord::Offset> OffsetsToDelete(const Services& services
                             : !exists  ? ErrorCode::kUnknownTopicOrPartition
                             : is_read  ? ErrorCode::kSubscribedTo
                                        : ErrorCode::kNone;
-      told.partitions.push_back({.partition = partition, .error = Code(may)});
+      result.partitions.push_back({.partition = partition, .error = Code(may)});
       if (may == ErrorCode::kNone) offsets.push_back({std::string(topic.name), partition});
     }
   }

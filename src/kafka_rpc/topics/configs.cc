@@ -73,14 +73,14 @@ class ConfigsAnswer {
   std::string_view Keep(std::string text) { return *texts_.insert(std::move(text)).first; }
 
   std::optional<Refusal> Describe(const DescribeConfigsRequest::Resource& resource,
-                                  DescribeConfigsResponse::Result& told) {
+                                  DescribeConfigsResponse::Result& entry) {
     switch (static_cast<ResourceKind>(resource.kind)) {
       case ResourceKind::kTopic:
-        return DescribeTopic(resource, told);
+        return DescribeTopic(resource, entry);
       case ResourceKind::kNode:
-        return DescribeNode(resource, told);
+        return DescribeNode(resource, entry);
       case ResourceKind::kGroup:
-        return DescribeGroup(resource, told);
+        return DescribeGroup(resource, entry);
       case ResourceKind::kNodeLogger:
       case ResourceKind::kClientMetrics:
         break;
@@ -91,18 +91,18 @@ class ConfigsAnswer {
   // Adds the row with its documentation and synonyms, if the request wants them. `usual` is the
   // default that its value replaces.
   void Add(DescribeConfigsResponse::Config row, std::string_view documentation,
-           std::optional<std::string> usual, DescribeConfigsResponse::Result& told) {
+           std::optional<std::string> usual, DescribeConfigsResponse::Result& entry) {
     constexpr auto kDefault = static_cast<int8_t>(ConfigSource::kDefault);
     if (request_.with_documentation) row.documentation = documentation;
     if (request_.with_synonyms) {
       if (row.source != kDefault) row.synonyms.push_back({row.name, row.value, row.source});
       if (usual) row.synonyms.push_back({row.name, Keep(*std::move(usual)), kDefault});
     }
-    told.configs.push_back(std::move(row));
+    entry.configs.push_back(std::move(row));
   }
 
   std::optional<Refusal> DescribeGroup(const DescribeConfigsRequest::Resource& resource,
-                                       DescribeConfigsResponse::Result& told) {
+                                       DescribeConfigsResponse::Result& entry) {
     if (!call_.Permits(operations::kDescribeGroupConfigs, resource.name)) {
       return Refusal{ErrorCode::kGroupNotPermitted, "not permitted to describe this group"};
     }
@@ -122,13 +122,13 @@ class ConfigsAnswer {
            .value = Keep(cluster::TextOf(effective, setting)),
            .source = static_cast<int8_t>(own ? ConfigSource::kGroup : ConfigSource::kDefault),
            .type = static_cast<int8_t>(type)},
-          setting.documentation, cluster::TextOf({}, setting), told);
+          setting.documentation, cluster::TextOf({}, setting), entry);
     }
     return std::nullopt;
   }
 
   std::optional<Refusal> DescribeTopic(const DescribeConfigsRequest::Resource& resource,
-                                       DescribeConfigsResponse::Result& told) {
+                                       DescribeConfigsResponse::Result& entry) {
     if (!call_.Permits(resource.name)) {
       return Refusal{ErrorCode::kTopicNotPermitted, "not permitted to describe this topic"};
     }
@@ -148,7 +148,7 @@ class ConfigsAnswer {
            .source =
                static_cast<int8_t>(config.own ? ConfigSource::kTopic : ConfigSource::kDefault),
            .type = static_cast<int8_t>(config.type)},
-          ConfigDocumentation(name), std::move(config.default_value), told);
+          ConfigDocumentation(name), std::move(config.default_value), entry);
     }
     // Only by name, for `cairn mirror`: tools that copy all configs would offer it to Apache Kafka.
     if (resource.names && std::ranges::count(*resource.names, broker::kRecordLimit) > 0) {
@@ -157,13 +157,13 @@ class ConfigsAnswer {
            .read_only = true,
            .source = static_cast<int8_t>(ConfigSource::kTopic),
            .type = static_cast<int8_t>(ConfigType::kInt32)},
-          "The largest record that the topic accepts.", std::nullopt, told);
+          "The largest record that the topic accepts.", std::nullopt, entry);
     }
     return std::nullopt;
   }
 
   std::optional<Refusal> DescribeNode(const DescribeConfigsRequest::Resource& resource,
-                                      DescribeConfigsResponse::Result& told) {
+                                      DescribeConfigsResponse::Result& entry) {
     if (!call_.Permits(operations::kDescribeNodeConfigs, {})) {
       return Refusal{ErrorCode::kClusterNotPermitted, "not permitted to describe the cluster"};
     }
@@ -187,7 +187,7 @@ class ConfigsAnswer {
            .read_only = true,
            .source = static_cast<int8_t>(ConfigSource::kNode),
            .type = static_cast<int8_t>(type)},
-          ConfigDocumentation(name), std::nullopt, told);
+          ConfigDocumentation(name), std::nullopt, entry);
     };
     add("broker.id", self, ConfigType::kInt32);
     add("node.id", self, ConfigType::kInt32);
@@ -205,7 +205,7 @@ class ConfigsAnswer {
     add("group.min.session.timeout.ms", base::StrCat(of_groups.min_session_ms), ConfigType::kInt32);
     add("group.max.session.timeout.ms", base::StrCat(of_groups.max_session_ms), ConfigType::kInt32);
     add("advertised.listeners", AdvertisedListener(), ConfigType::kList);
-    DescribeThrottles(view->metadata, resource, told);
+    DescribeThrottles(view->metadata, resource, entry);
     // Kafka has other names for what a node gives its topics.
     constexpr std::pair<std::string_view, std::string_view> kOfTopics[] = {
         {"log.cleanup.policy", "cleanup.policy"},
@@ -239,7 +239,7 @@ class ConfigsAnswer {
 
   void DescribeThrottles(const cluster::Metadata& metadata,
                          const DescribeConfigsRequest::Resource& resource,
-                         DescribeConfigsResponse::Result& told) {
+                         DescribeConfigsResponse::Result& entry) {
     int32_t id = 0;
     if (!absl::SimpleAtoi(base::AbslView(resource.name), &id)) return;
     const cluster::NodeInfo* const node = metadata.FindNode(NodeId(id));
@@ -250,7 +250,7 @@ class ConfigsAnswer {
            .value = Keep(base::StrCat(node->*throttle.value)),
            .source = static_cast<int8_t>(ConfigSource::kDynamicNode),
            .type = static_cast<int8_t>(ConfigType::kInt64)},
-          ConfigDocumentation(throttle.name), std::nullopt, told);
+          ConfigDocumentation(throttle.name), std::nullopt, entry);
     }
   }
 

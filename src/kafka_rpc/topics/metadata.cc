@@ -104,17 +104,17 @@ class MetadataAnswer {
   }
 
   void AddTopic(const cluster::Topic& topic, const MetadataRequest& request) {
-    MetadataResponse::Topic& told = response_.topics.emplace_back();
-    told.name = topic.name;
-    told.topic_id = topic.id;
-    told.internal = broker::IsInternalName(topic.name);
+    MetadataResponse::Topic& result = response_.topics.emplace_back();
+    result.name = topic.name;
+    result.topic_id = topic.id;
+    result.internal = broker::IsInternalName(topic.name);
     if (request.with_topic_operations) {
-      told.operations =
+      result.operations =
           AuthorizedOperations(call_.client(), security::AclResource::kTopic, topic.name);
     }
-    told.partitions.resize(topic.partitions.size());
+    result.partitions.resize(topic.partitions.size());
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
-      cluster_.DescribePartition(topic, i, told.partitions[i]);
+      cluster_.DescribePartition(topic, i, result.partitions[i]);
     }
   }
 
@@ -142,11 +142,11 @@ struct AutoCreation {
   MetadataRequest request;
   Creations topics;
   env::Executor::TimerId timer = 0;
-  bool told = false;
+  bool result = false;
 };
 
 void FinishAutoCreation(const Services& services, const std::shared_ptr<AutoCreation>& creation) {
-  if (std::exchange(creation->told, true)) return;
+  if (std::exchange(creation->result, true)) return;
   creation->call->loop().Cancel(creation->timer);
   Tell(services, creation->call, creation->request, creation->topics);
 }

@@ -85,8 +85,8 @@ void StartDescribeArchive(const ServiceContext& context, const v1::DescribeArchi
       return done(known.status());
     }
   }
-  const auto deed =
-      request.flush() ? ArchiveQuestion::Deed::kFlush : ArchiveQuestion::Deed::kNothing;
+  const auto action =
+      request.flush() ? ArchiveQuestion::Action::kFlush : ArchiveQuestion::Action::kNothing;
   const base::Gather<ArchiveSurvey> survey(
       [&context, topic = request.topic(), &response,
        then = std::move(done)](const ArchiveSurvey& all) mutable {
@@ -96,7 +96,7 @@ void StartDescribeArchive(const ServiceContext& context, const v1::DescribeArchi
   const auto view = context.node.metadata();
   for (const auto& [id, node] : view->metadata.nodes) {
     if (!node.is_member()) continue;
-    context.node.reports().Ask(id, cluster::InquiryAboutArchive({.deed = deed}),
+    context.node.reports().Ask(id, cluster::InquiryAboutArchive({.action = action}),
                                survey.Part([from = id](ArchiveSurvey& all, const auto& answer) {
                                  all.Take(from, answer);
                                }));
@@ -120,7 +120,7 @@ void StartRepairArchive(const ServiceContext& context, const v1::RepairArchiveRe
   }
   context.node.reports().Ask(
       leader,
-      cluster::InquiryAboutArchive({.deed = ArchiveQuestion::Deed::kRepair,
+      cluster::InquiryAboutArchive({.action = ArchiveQuestion::Action::kRepair,
                                     .group = group,
                                     .offset = Offset(request.offset())}),
       [done = std::move(done)](const absl::StatusOr<std::string>& answer) mutable {

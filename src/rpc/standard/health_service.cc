@@ -84,9 +84,9 @@ class HealthService::Watch final : public CallEvents, public std::enable_shared_
       if (end_) {
         finished_ = true;
         finish = end_;
-      } else if (status_ != told_) {
+      } else if (status_ != reported_) {
         writing_ = true;
-        tell = told_ = status_;
+        tell = reported_ = status_;
       }
     }
     if (finish) return call_.Finish(*finish);
@@ -99,7 +99,7 @@ class HealthService::Watch final : public CallEvents, public std::enable_shared_
 
   base::Mutex mutex_;
   std::optional<int> status_ CAIRN_GUARDED_BY(mutex_);
-  std::optional<int> told_ CAIRN_GUARDED_BY(mutex_);
+  std::optional<int> reported_ CAIRN_GUARDED_BY(mutex_);
   std::optional<absl::Status> end_ CAIRN_GUARDED_BY(mutex_);
   bool writing_ CAIRN_GUARDED_BY(mutex_) = false;
   bool finished_ CAIRN_GUARDED_BY(mutex_) = false;

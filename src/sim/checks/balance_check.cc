@@ -37,7 +37,7 @@ size_t BalanceCheck::PairsInOneRack(const std::vector<NodeId>& replicas) const {
   return pairs;
 }
 
-void BalanceCheck::Look() {
+void BalanceCheck::Poll() {
   const auto view = cluster_.Metadata();
   // A restarted node replays older metadata.
   if (view == nullptr || (last_ != nullptr && view->applied < last_->applied)) return;

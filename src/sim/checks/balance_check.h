@@ -30,7 +30,7 @@ class BalanceCheck {
   explicit BalanceCheck(SimCluster& cluster) : cluster_(cluster), world_(cluster.world()) {}
 
   // Call it more often than the controller plans.
-  void Look();
+  void Poll();
   // The controller needs time to learn that the machine's disk has become fuller.
   void OnFilled(const Machine& machine) { filled_ms_[machine.name()] = world_.now_ms(); }
   // What a rule still has to do; empty when nothing. All machines must be up.

@@ -20,7 +20,7 @@ constexpr uint64_t kSentBytesSlack = 256 << 10;
 void ReplicationCheck::Start() {
   world_.After(kReplicationLookMs, [this] {
     LookAtTraffic();
-    if (!stopped_) Look();
+    if (!stopped_) Poll();
     Start();
   });
 }
@@ -55,7 +55,7 @@ bool ReplicationCheck::IsInTouch(const Machine& machine) const {
   return last == out_of_touch_ms_.end() || world_.now_ms() - last->second >= kLacksMs;
 }
 
-void ReplicationCheck::Look() {
+void ReplicationCheck::Poll() {
   LookAtLinks();
   lagging_.clear();
   if (IsDisturbed()) return followers_.clear();

@@ -57,7 +57,7 @@ class ReplicationCheck {
   // Notes the machines whose reports may be late or lost: a slow link, or a broken connection.
   void LookAtLinks();
   bool IsInTouch(const Machine& machine) const;
-  void Look();
+  void Poll();
   void LookAtLeader(Machine& leader, const consensus::RaftReplica& replica, std::set<Key>& seen);
   bool Lags(const Key& key) const;
   std::string Describe(const Key& key) const;

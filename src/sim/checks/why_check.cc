@@ -39,12 +39,12 @@ void WhyCheck::Ask(size_t number, const Done& done) {
 void WhyCheck::Start() {
   world_.After(kAskEveryMs, [this] {
     if (stopped_) return;
-    Look();
+    Poll();
     Start();
   });
 }
 
-void WhyCheck::Look() {
+void WhyCheck::Poll() {
   const int64_t now_ms = world_.now_ms();
   uint64_t pauses = 0;
   for (const size_t number : cluster_.InService()) pauses += cluster_.machine(number).pauses();

@@ -39,7 +39,7 @@ class WhyCheck {
   using Answer = absl::StatusOr<cluster::ClusterReport>;
   template <typename Done>
   void Ask(size_t number, const Done& done);
-  void Look();
+  void Poll();
   void Judge(const std::string& key, int64_t since_ms, const std::string& asked,
              const Answer& answer);
 

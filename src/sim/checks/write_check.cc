@@ -21,11 +21,11 @@ constexpr double kOverfilledPercent = 90;
 
 void WriteCheck::Start() {
   if (stopped_) return;
-  Look();
+  Poll();
   world_.After(kWriteLookMs, [this] { Start(); });
 }
 
-void WriteCheck::Look() {
+void WriteCheck::Poll() {
   for (size_t number = 0; number < cluster_.size(); ++number) LookAtMachine(number);
   const auto view = cluster_.Metadata();
   if (view == nullptr) return;

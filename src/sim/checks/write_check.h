@@ -45,7 +45,7 @@ class WriteCheck {
     int64_t committed_ms = 0;  // or when clients last did not try in vain
   };
 
-  void Look();
+  void Poll();
   void LookAtMachine(size_t number);
   void LookAtPartition(const cluster::Metadata& metadata, GroupId group,
                        const std::vector<NodeId>& replicas);

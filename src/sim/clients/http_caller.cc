@@ -15,7 +15,7 @@ HttpCaller::HttpCaller(World& world, const std::string& host)
 void HttpCaller::Start(const std::string& address, Call call) {
   GiveUp();
   call_ = std::make_shared<Call>(std::move(call));
-  const bool usable = client_ != nullptr && client_->is_open() && !client_->was_told_to_leave();
+  const bool usable = client_ != nullptr && client_->is_open() && !client_->received_goaway();
   if (usable && address_ == address) return Send();
   client_.reset();
   address_ = address;
@@ -25,7 +25,7 @@ void HttpCaller::Start(const std::string& address, Call call) {
     if (!connection.ok()) return End(connection.status());
     client_ = std::make_unique<http2::TestClient>(
         WithPace(world_, host_, *std::move(connection)),
-        http2::TestClient::Options{.on_change = [this] { Look(); }});
+        http2::TestClient::Options{.on_change = [this] { Poll(); }});
     Send();
   });
 }
@@ -43,7 +43,7 @@ void HttpCaller::Send() {
                           {{"grpc-timeout", base::StrCat(call_->timeout_ms, "m")}});
 }
 
-void HttpCaller::Look() {
+void HttpCaller::Poll() {
   if (stream_ == 0) return;
   if (!client_->is_open()) return End(absl::UnavailableError("the connection broke"));
   const uint64_t number = number_;

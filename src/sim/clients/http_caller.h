@@ -37,7 +37,7 @@ class HttpCaller {
 
  private:
   void Send();
-  void Look();
+  void Poll();
   // Hands over the next whole message. False when there is none.
   bool TakeMessage(std::string& body);
   void End(absl::Status status);

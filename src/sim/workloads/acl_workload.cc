@@ -91,7 +91,7 @@ class AclWorkload final : public FeatureWorkload {
           std::make_shared<DeniedClient>(cluster_, workload_, NameOnRoute("denied", route), route));
     }
     RevokeLater();
-    Look();
+    Poll();
   }
 
   void Check() override {
@@ -132,7 +132,7 @@ class AclWorkload final : public FeatureWorkload {
   }
 
   // A running node may lag. A starting node must wait for the rules that were committed by then.
-  void Look() {
+  void Poll() {
     for (const size_t number : cluster_.InService()) {
       const Machine& machine = cluster_.machine(number);
       Life& life = lives_[number];
@@ -146,7 +146,7 @@ class AclWorkload final : public FeatureWorkload {
       life.revoked_before = 0;
     }
     revoked_at_last_look_ = revoked_;
-    world_.After(kAclLookMs, [this] { Look(); });
+    world_.After(kAclLookMs, [this] { Poll(); });
   }
 
   size_t revoked_ = 0;  // the denials of the users from 1 to this number are acknowledged

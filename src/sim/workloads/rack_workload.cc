@@ -39,7 +39,7 @@ class RackWorkload final : public FeatureWorkload {
 
   void Start() override {
     workload_.StartInRack(AnyMachine().rack());
-    Look();
+    Poll();
     if (owns_disks_) Join();
     InjectLater();
   }
@@ -78,10 +78,10 @@ class RackWorkload final : public FeatureWorkload {
   void RunFor(int64_t ms) {
     world_.RunUntil(ms, [] { return std::string("not over"); });
   }
-  void Look() {
+  void Poll() {
     if (checked_) return;
-    balance_.Look();
-    world_.After(kRackLookMs, [this] { Look(); });
+    balance_.Poll();
+    world_.After(kRackLookMs, [this] { Poll(); });
   }
 
   Machine& AnyMachine() {

@@ -37,7 +37,7 @@ class FullDiskTest : public SimClusterTest {
 };
 
 TEST_F(FullDiskTest, IsToldByEveryNodeUntilThereIsRoom) {
-  const auto told = [&](size_t full) {
+  const auto reported = [&](size_t full) {
     return RunUntil([&] {
       Produce();
       for (size_t asked = 0; asked < 3; ++asked) {
@@ -47,10 +47,10 @@ TEST_F(FullDiskTest, IsToldByEveryNodeUntilThereIsRoom) {
     });
   };
   cluster_.machine(2).SetFreeBytes(10'000);
-  EXPECT_TRUE(told(2));
+  EXPECT_TRUE(reported(2));
   EXPECT_FALSE(cluster_.machine(0).node().stats().disk_full);
   cluster_.machine(1).SetFreeBytes(10'000);
-  EXPECT_TRUE(told(1));
+  EXPECT_TRUE(reported(1));
   for (const size_t full : {1, 2}) cluster_.machine(full).SetFreeBytes(UINT64_MAX);
   EXPECT_TRUE(RunUntil([&] { return !Says(0, "its disk is full"); }));
   EXPECT_TRUE(RunUntil([&] { return Settled(); })) << cluster_.Unsettled(false);

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "cluster/node/clock_desk.h"
+#include "cluster/node/clock_service.h"
 #include "log/v1/log.pb.h"
 #include "sim/clients/http_caller.h"
 #include "sim/sim_cluster_testing.h"
@@ -148,7 +148,7 @@ TEST_F(LoneClockTest, IsBelievedWhenAnOperatorConfirmsIt) {
   RestartWithClockAt(400 * kDayMs);
   ASSERT_TRUE(RunUntil([&] { return Says(0, "confirm-clock"); }));
   std::optional<absl::Status> confirmed;
-  cluster_.machine(0).node().clock_desk().ConfirmClock(
+  cluster_.machine(0).node().clock_service().ConfirmClock(
       NodeId(1), [&](const absl::Status& status) { confirmed = status; });
   EXPECT_TRUE(RunUntil([&] { return confirmed && confirmed->ok() && Trusts(0); }));
   EXPECT_TRUE(RunUntil([&] { return StartOn(0) > Offset(); })) << "the records are a year old";
@@ -161,7 +161,7 @@ TEST_F(LoneClockTest, IsNotConfirmedBeforeTheDiskKnowsIt) {
   ASSERT_TRUE(RunUntil([&] { return Says(0, "confirm-clock"); }));
   const auto confirm = [&] {
     std::optional<absl::Status> confirmed;
-    cluster_.machine(0).node().clock_desk().ConfirmClock(
+    cluster_.machine(0).node().clock_service().ConfirmClock(
         NodeId(1), [&](const absl::Status& status) { confirmed = status; });
     EXPECT_TRUE(RunUntil([&] { return confirmed.has_value(); }));
     return confirmed.value_or(absl::UnknownError("no answer"));

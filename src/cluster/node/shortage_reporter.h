@@ -1,5 +1,5 @@
-// ShortageTeller: tells all nodes when this node lacks a resource, such as disk space or a correct
-// clock.
+// ShortageReporter: tells all nodes when this node lacks a resource, such as disk space or a
+// correct clock.
 //
 // Belongs to the controller's loop.
 #pragma once
@@ -12,9 +12,9 @@
 
 namespace cairn::cluster {
 
-class ShortageTeller {
+class ShortageReporter {
  public:
-  ShortageTeller(NodeCore& core, const Tenants& tenants);
+  ShortageReporter(NodeCore& core, const Tenants& tenants);
 
   // Call both functions every second.
   void LookAtDisk();
@@ -25,7 +25,7 @@ class ShortageTeller {
 
   NodeCore& core_;
   const Tenants& tenants_;
-  bool told_shortage_ = false;
+  bool reported_shortage_ = false;
 };
 
 }  // namespace cairn::cluster

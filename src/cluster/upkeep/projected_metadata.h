@@ -10,6 +10,6 @@
 namespace cairn::cluster {
 
 // Stops at the first entry that is unreadable or unknown to this program.
-Metadata Foreseen(const MetadataView& view, const log::Log& log);
+Metadata ProjectMetadata(const MetadataView& view, const log::Log& log);
 
 }  // namespace cairn::cluster

@@ -1,4 +1,4 @@
-// RepairDesk: connects the Repairer of a node with the other replicas and the archive, and gives
+// RepairService: connects the Repairer of a node with the other replicas and the archive, and gives
 // entries to the repairers of other nodes.
 //
 // Belongs to the controller's loop, except Start and RepairController, which the node's start
@@ -20,15 +20,15 @@ class Repairer;
 // The nodes that may have the entries of a Raft group, the most likely one first. Any thread.
 std::vector<NodeId> SourcesOf(const NodeCore& core, GroupId group);
 
-class RepairDesk {
+class RepairService {
  public:
   // `start_member` opens the metadata log again after its repair.
-  RepairDesk(NodeCore& core, std::function<absl::Status()> start_member);
+  RepairService(NodeCore& core, std::function<absl::Status()> start_member);
 
   void Start();
   // The node takes no part until the other nodes have repaired its metadata log.
   void RepairController(std::shared_ptr<log::Log> log);
-  void Look();
+  void Poll();
   void Stop();
 
  private:

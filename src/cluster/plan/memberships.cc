@@ -1,4 +1,4 @@
-#include "cluster/plan/bonds.h"
+#include "cluster/plan/memberships.h"
 
 #include "base/strings.h"
 
@@ -9,11 +9,11 @@ std::string Groups(size_t count) { return base::StrCat(count, count == 1 ? " gro
 
 }  // namespace
 
-Bonds BondsOf(const Metadata& metadata, const Observed& observed, NodeId node) {
+Memberships MembershipsOf(const Metadata& metadata, const Observed& observed, NodeId node) {
   const auto unwanted = observed.unwanted_since_ms.find(node);
   const int64_t heard_ms =
       unwanted == observed.unwanted_since_ms.end() ? 0 : unwanted->second + kLeaderLearnsMs;
-  Bonds bonds;
+  Memberships memberships;
   const auto check = [&](GroupId group) {
     const auto found = observed.groups.find(group);
     const GroupView view = found == observed.groups.end() ? GroupView() : found->second;
@@ -21,22 +21,22 @@ Bonds BondsOf(const Metadata& metadata, const Observed& observed, NodeId node) {
                                                   : view.configuration.Contains(node);
     const bool sure = view.leader != NodeId() && view.may_change && view.reported_ms >= heard_ms;
     if (!member && sure) return;
-    if (bonds.none()) bonds.first = group;
-    ++(member ? bonds.members : bonds.unsure);
+    if (memberships.none()) memberships.first = group;
+    ++(member ? memberships.members : memberships.unsure);
   };
   check(kControllerGroup);
   for (const auto& [number, topic] : metadata.topics) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) check(topic.group(i));
   }
-  return bonds;
+  return memberships;
 }
 
-std::string Describe(const Metadata& metadata, const Bonds& bonds) {
-  const std::string first = base::StrCat(" (", metadata.GroupText(bonds.first), ")");
-  if (bonds.members > 0) {
-    return base::StrCat("it is still a member of ", Groups(bonds.members), first);
+std::string Describe(const Metadata& metadata, const Memberships& memberships) {
+  const std::string first = base::StrCat(" (", metadata.GroupText(memberships.first), ")");
+  if (memberships.members > 0) {
+    return base::StrCat("it is still a member of ", Groups(memberships.members), first);
   }
-  return base::StrCat("it may still be a member of ", Groups(bonds.unsure), first,
+  return base::StrCat("it may still be a member of ", Groups(memberships.unsure), first,
                       ", whose leader has not yet confirmed its removal");
 }
 

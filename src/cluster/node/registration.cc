@@ -1,4 +1,4 @@
-#include "cluster/node/standing.h"
+#include "cluster/node/registration.h"
 
 #include <algorithm>
 #include <utility>
@@ -20,12 +20,12 @@ constexpr size_t kMaxClaims = 16;
 
 }  // namespace
 
-absl::Status Standing::Load() {
+absl::Status Registration::Load() {
   CAIRN_ASSIGN_OR_RETURN(leaving_, core_.stable->IsLeaving());
   return absl::OkStatus();
 }
 
-void Standing::Look() {
+void Registration::Poll() {
   CheckClusterToJoin();
   const auto view = core_.metadata();
   ComeBack(view->metadata);
@@ -40,7 +40,7 @@ void Standing::Look() {
                 }));
 }
 
-std::optional<Command> Standing::NextUpdate(const Metadata& metadata) {
+std::optional<Command> Registration::NextUpdate(const Metadata& metadata) {
   const NodeInfo* const self = metadata.FindNode(core_.id());
   if (self == nullptr || !self->is_member()) return std::nullopt;
   if (!earlier_lease_) earlier_lease_ = self->stop_lease;
@@ -60,7 +60,7 @@ std::optional<Command> Standing::NextUpdate(const Metadata& metadata) {
   return std::nullopt;
 }
 
-void Standing::RememberLostNodes(const Metadata& metadata) {
+void Registration::RememberLostNodes(const Metadata& metadata) {
   std::set<NodeId> lost;
   for (const auto& [id, node] : metadata.nodes) {
     if (node.fence != Fence::kLost || id == core_.id() || core_.lost.contains(id)) continue;
@@ -76,7 +76,7 @@ void Standing::RememberLostNodes(const Metadata& metadata) {
 }
 
 // Tells the cluster when this node's address or version differs from the metadata.
-void Standing::DescribeSelf(const Metadata& metadata) {
+void Registration::DescribeSelf(const Metadata& metadata) {
   const NodeInfo* self = metadata.FindNode(core_.id());
   if (self == nullptr || described_ || core_.stopping) return;
   if (!self->may_connect()) {
@@ -120,7 +120,7 @@ void Standing::DescribeSelf(const Metadata& metadata) {
 
 // Another cluster expects one of its members at this address, and so may its clients. This node
 // lost its disk, and founded a cluster while the other nodes were away.
-void Standing::OnExpectedElsewhere(const consensus::PeerIdentity& peer, NodeId as) {
+void Registration::OnExpectedElsewhere(const consensus::PeerIdentity& peer, NodeId as) {
   core_.loop().Post([this, peer, as] {
     if (core_.stopping || core_.ended) return;
     const std::string claim =
@@ -143,7 +143,7 @@ void Standing::OnExpectedElsewhere(const consensus::PeerIdentity& peer, NodeId a
   });
 }
 
-void Standing::OnOtherClusterFound(const std::string& address, const base::Uuid& cluster) {
+void Registration::OnOtherClusterFound(const std::string& address, const base::Uuid& cluster) {
   core_.loop().Post([this, address, cluster] {
     if (elsewhere_.size() >= kMaxClaims || core_.stopping || core_.ended) return;
     if (elsewhere_.emplace(address, cluster).second) CheckClusterToJoin();
@@ -153,7 +153,7 @@ void Standing::OnOtherClusterFound(const std::string& address, const base::Uuid&
 // A node that got the volume of an earlier installation would serve the old cluster alone, and
 // accept records that the intended cluster never gets. But a node with other members waits for
 // them: the other cluster may be the mistake.
-void Standing::CheckClusterToJoin() {
+void Registration::CheckClusterToJoin() {
   if (elsewhere_.empty() || !core_.member || core_.ended) return;
   const std::optional<bool> unused = IsUnused();
   if (!unused) return;
@@ -180,14 +180,14 @@ void Standing::CheckClusterToJoin() {
 }
 
 // A node that has just joined has no metadata yet, but some member has admitted it.
-bool Standing::HasOtherMembers() const {
+bool Registration::HasOtherMembers() const {
   return !core_.KnownOthers().empty() ||
          (core_.id() != kFirstNode && core_.metadata()->metadata.nodes.empty());
 }
 
 // True if no other node ever joined and no client has stored anything. nullopt while the metadata
 // or a log is still being loaded.
-std::optional<bool> Standing::IsUnused() const {
+std::optional<bool> Registration::IsUnused() const {
   if (!core_.member) return std::nullopt;
   if (HasOtherMembers()) return false;
   const auto view = core_.metadata();
@@ -212,7 +212,7 @@ std::optional<bool> Standing::IsUnused() const {
   return true;
 }
 
-absl::Status Standing::ForgetUnusedCluster() {
+absl::Status Registration::ForgetUnusedCluster() {
   if (!left_ && !IsUnused().value_or(false)) {
     return absl::FailedPreconditionError("the cluster is no longer empty");
   }
@@ -221,13 +221,13 @@ absl::Status Standing::ForgetUnusedCluster() {
                                                    : core_.directory->identity().node_uuid);
 }
 
-absl::Status Standing::BeginToLeave() {
+absl::Status Registration::BeginToLeave() {
   leaving_ = false;  // only the next run may cancel the leave
   return core_.stable->SetLeaving(true);
 }
 
 // If all nodes stopped at once, none could leave. Each node then cancels its own leave.
-void Standing::ComeBack(const Metadata& metadata) {
+void Registration::ComeBack(const Metadata& metadata) {
   if (!leaving_ || comes_back_ || core_.stopping || !core_.gate->caught_up()) return;
   const NodeInfo* const self = metadata.FindNode(core_.id());
   if (self == nullptr) return;
@@ -245,7 +245,7 @@ void Standing::ComeBack(const Metadata& metadata) {
                 }));
 }
 
-void Standing::OnRemoved(Replicas replicas) {
+void Registration::OnRemoved(Replicas replicas) {
   const bool rejoins =
       leaving_ || (core_.options.stay_when_drained && replicas == Replicas::kMoved);
   if (rejoins && !core_.stopping) {

@@ -1,5 +1,5 @@
-// Standing: keeps this node's entry in the cluster correct. It reports a new address, notices that
-// the node was removed or belongs to another cluster, and cancels a leave after a restart.
+// Registration: keeps this node's entry in the cluster correct. It reports a new address, notices
+// that the node was removed or belongs to another cluster, and cancels a leave after a restart.
 //
 // Belongs to the controller's loop, except the functions marked otherwise.
 #pragma once
@@ -18,15 +18,15 @@ namespace cairn::cluster {
 
 inline constexpr NodeId kFirstNode{1};  // founds the cluster
 
-class Standing {
+class Registration {
  public:
-  Standing(NodeCore& core, Commands& commands, const HealthCheck& health)
+  Registration(NodeCore& core, Commands& commands, const HealthCheck& health)
       : core_(core), commands_(commands), health_(health) {}
 
   // Call it before the node becomes a member. Blocks for the disk.
   absl::Status Load();
   // Every second.
-  void Look();
+  void Poll();
   // Call it after each change of the metadata.
   void DescribeSelf(const Metadata& metadata);
   // Likewise. After a restart, the node must refuse lost nodes before it has the metadata.

@@ -1,4 +1,4 @@
-#include "cluster/node/shortage_teller.h"
+#include "cluster/node/shortage_reporter.h"
 
 #include <utility>
 
@@ -64,7 +64,7 @@ std::string TransactionTrouble(const NodeCore& core) {
 
 }  // namespace
 
-ShortageTeller::ShortageTeller(NodeCore& core, const Tenants& tenants)
+ShortageReporter::ShortageReporter(NodeCore& core, const Tenants& tenants)
     : core_(core), tenants_(tenants) {
   core.peers.Serve<calls::Shortage>([this](NodeId from, std::string shortage, auto respond) {
     core_.shortages.Take(from, std::move(shortage), core_.NowMs());
@@ -74,8 +74,8 @@ ShortageTeller::ShortageTeller(NodeCore& core, const Tenants& tenants)
 
 // A node whose disk takes no writes hands over all its leads, because other nodes can still store
 // records.
-void ShortageTeller::LookAtDisk() {
-  core_.disk_watch->Look();
+void ShortageReporter::LookAtDisk() {
+  core_.disk_watch->Poll();
   const absl::Status disk = core_.disk_watch->state().status;
   if (!absl::IsUnavailable(disk)) return;
   core_.host->GiveUpLeads(
@@ -91,20 +91,20 @@ void ShortageTeller::LookAtDisk() {
 }
 
 // Tells every other node, because operators may ask any node about the cluster.
-void ShortageTeller::TellShortage(std::vector<std::string> more_lines) {
+void ShortageReporter::TellShortage(std::vector<std::string> more_lines) {
   std::string words = Shortage();
   more_lines.push_back(tenants_.Trouble());
   for (const std::string& line : more_lines) {
     if (!line.empty()) words += base::StrCat(words.empty() ? "" : "\n", line);
   }
-  if (words.empty() && !std::exchange(told_shortage_, false)) return;
-  told_shortage_ = !words.empty();
+  if (words.empty() && !std::exchange(reported_shortage_, false)) return;
+  reported_shortage_ = !words.empty();
   core_.shortages.Take(core_.id(), words, core_.NowMs());
   for (const NodeId node : core_.OtherMembers()) core_.peers.Notify<calls::Shortage>(node, words);
 }
 
 // Returns one line for each cause, or "" if the node lacks nothing.
-std::string ShortageTeller::Shortage() const {
+std::string ShortageReporter::Shortage() const {
   std::string shortage = core_.clock_watch->trouble();
   const auto add = [&shortage](const std::string& one) {
     if (!one.empty()) shortage += base::StrCat(shortage.empty() ? "" : "\n", one);

@@ -15,7 +15,7 @@ namespace cairn::cluster {
 // The leader of a group may learn so much later than the controller that a node is to leave it.
 inline constexpr int64_t kLeaderLearnsMs = 1'000;
 
-struct Bonds {
+struct Memberships {
   size_t members = 0;  // groups that have it; of group 0 only as a voter
   size_t unsure = 0;   // groups whose leader has not said since then that they do without it
   GroupId first;       // one of them
@@ -23,9 +23,9 @@ struct Bonds {
   bool none() const { return members + unsure == 0; }
 };
 
-Bonds BondsOf(const Metadata& metadata, const Observed& observed, NodeId node);
+Memberships MembershipsOf(const Metadata& metadata, const Observed& observed, NodeId node);
 
-// "it is still a member of 2 groups": why a node with bonds stays.
-std::string Describe(const Metadata& metadata, const Bonds& bonds);
+// "it is still a member of 2 groups": why a node with memberships stays.
+std::string Describe(const Metadata& metadata, const Memberships& memberships);
 
 }  // namespace cairn::cluster

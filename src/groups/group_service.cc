@@ -1,4 +1,4 @@
-#include "groups/call_desk.h"
+#include "groups/group_service.h"
 
 #include <algorithm>
 #include <type_traits>

@@ -1,4 +1,4 @@
-#include "cluster/reads/read_desk.h"
+#include "cluster/reads/read_service.h"
 
 #include <algorithm>
 #include <utility>

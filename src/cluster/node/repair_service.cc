@@ -1,4 +1,4 @@
-#include "cluster/node/repair_desk.h"
+#include "cluster/node/repair_service.h"
 
 #include <algorithm>
 #include <utility>
@@ -49,24 +49,24 @@ std::vector<NodeId> SourcesOf(const NodeCore& core, GroupId group) {
   return sources;
 }
 
-RepairDesk::RepairDesk(NodeCore& core, std::function<absl::Status()> start_member)
+RepairService::RepairService(NodeCore& core, std::function<absl::Status()> start_member)
     : core_(core), start_member_(std::move(start_member)) {
   core.peers.Serve<calls::Entries>([this](NodeId, const EntriesRequest& request, auto respond) {
     OnEntries(request, std::move(respond));
   });
 }
 
-void RepairDesk::Start() {
+void RepairService::Start() {
   if (repairer_ == nullptr) repairer_ = MakeRepairer();
 }
 
-void RepairDesk::Look() { repairer_->Look(); }
+void RepairService::Poll() { repairer_->Look(); }
 
-void RepairDesk::Stop() {
+void RepairService::Stop() {
   if (repairer_ != nullptr) repairer_->Stop();
 }
 
-void RepairDesk::RepairController(std::shared_ptr<log::Log> log) {
+void RepairService::RepairController(std::shared_ptr<log::Log> log) {
   core_.controller->SetDamagedLog(log);
   Start();
   core_.scope.Every(kLookPauseNs, [this, damaged = std::move(log)] {
@@ -76,7 +76,7 @@ void RepairDesk::RepairController(std::shared_ptr<log::Log> log) {
   });
 }
 
-std::shared_ptr<Repairer> RepairDesk::MakeRepairer() {
+std::shared_ptr<Repairer> RepairService::MakeRepairer() {
   using RepairEvent = Repairer::Dependencies::Event;
   return std::make_shared<Repairer>(Repairer::Dependencies{
       .fs = core_.dependencies.fs,
@@ -115,12 +115,12 @@ std::shared_ptr<Repairer> RepairDesk::MakeRepairer() {
           }});
 }
 
-void RepairDesk::ReportDamage(const DamageReport& report) {
+void RepairService::ReportDamage(const DamageReport& report) {
   if (core_.member) core_.supervisor->TakeDamage(core_.id(), report);
   for (const NodeId node : core_.OtherMembers()) core_.peers.Notify<calls::Damage>(node, report);
 }
 
-void RepairDesk::ReopenReplica(GroupId group) {
+void RepairService::ReopenReplica(GroupId group) {
   if (group != kControllerGroup) return core_.arranger->Reopen(group);
   core_.host->opener(group).Post([this, group] {
     if (core_.stopping) return;
@@ -133,7 +133,7 @@ void RepairDesk::ReopenReplica(GroupId group) {
   });
 }
 
-void RepairDesk::OnEntries(const EntriesRequest& request, EntriesDone done) {
+void RepairService::OnEntries(const EntriesRequest& request, EntriesDone done) {
   if (request.clean.value() == 0) return GiveEntries(request, std::move(done));
   // The asking log is compacted further. This log may still have records whose deletions the asker
   // has dropped, so it is compacted first.
@@ -145,7 +145,7 @@ void RepairDesk::OnEntries(const EntriesRequest& request, EntriesDone done) {
   });
 }
 
-void RepairDesk::GiveEntries(const EntriesRequest& request, EntriesDone done) {
+void RepairService::GiveEntries(const EntriesRequest& request, EntriesDone done) {
   std::shared_ptr<consensus::RaftReplica> replica;
   if (request.group == kControllerGroup) {
     replica = core_.controller->shared_replica();

@@ -1,4 +1,4 @@
-#include "cluster/node/clock_desk.h"
+#include "cluster/node/clock_service.h"
 
 #include <algorithm>
 #include <utility>
@@ -12,7 +12,7 @@
 
 namespace cairn::cluster {
 
-ClockDesk::ClockDesk(NodeCore& core) : core_(core) {
+ClockService::ClockService(NodeCore& core) : core_(core) {
   core.peers.Serve<calls::Clock>(
       [this](NodeId, NoPayload, auto respond) { respond(core_.clock.machine().WallMs()); });
   core.peers.Serve<calls::ConfirmClock>(core.scope, [this](NodeId, NoPayload, auto respond) {
@@ -20,7 +20,7 @@ ClockDesk::ClockDesk(NodeCore& core) : core_(core) {
   });
 }
 
-absl::StatusOr<std::shared_ptr<ClockWatch>> ClockDesk::MakeWatch() {
+absl::StatusOr<std::shared_ptr<ClockWatch>> ClockService::MakeWatch() {
   CAIRN_ASSIGN_OR_RETURN(const int64_t clock_right_ms, core_.stable->ClockRightMs());
   return std::make_shared<ClockWatch>(
       ClockWatch::Dependencies{
@@ -35,13 +35,13 @@ absl::StatusOr<std::shared_ptr<ClockWatch>> ClockDesk::MakeWatch() {
       clock_right_ms, core_.last_run_ms);
 }
 
-void ClockDesk::ConfirmClock(NodeId node, DoneCallback done) {
+void ClockService::ConfirmClock(NodeId node, DoneCallback done) {
   const absl::Status known = node == core_.id() ? absl::OkStatus() : core_.CheckMemberNode(node);
   if (!known.ok()) return done(known);
   core_.CallNode<calls::ConfirmClock>(node, {}, std::move(done));
 }
 
-void ClockDesk::ConfirmClockHere(DoneCallback done) {
+void ClockService::ConfirmClockHere(DoneCallback done) {
   if (absl::Status member = core_.CheckMember(); !member.ok()) return done(std::move(member));
   core_.clock_watch->Confirm([this, then = std::move(done)](absl::Status confirmed) mutable {
     if (confirmed.ok()) core_.Event(EventLevel::kWarn, "an operator confirmed the clock", {});
@@ -49,14 +49,14 @@ void ClockDesk::ConfirmClockHere(DoneCallback done) {
   });
 }
 
-void ClockDesk::TakeStoreClock(int64_t ahead_ms, int64_t uncertainty_ms) {
+void ClockService::TakeStoreClock(int64_t ahead_ms, int64_t uncertainty_ms) {
   if (!core_.member || core_.stopping) return;
   core_.loop().Post([watch = core_.clock_watch, ahead_ms, uncertainty_ms] {
     watch->TakeStoreClock(ahead_ms, uncertainty_ms);
   });
 }
 
-std::optional<int64_t> ClockDesk::NewestRecordMs() const {
+std::optional<int64_t> ClockService::NewestRecordMs() const {
   const auto view = core_.metadata();
   int64_t newest_ms = 0;
   for (const GroupId group : core_.held) {
@@ -68,7 +68,7 @@ std::optional<int64_t> ClockDesk::NewestRecordMs() const {
   return newest_ms;
 }
 
-void ClockDesk::OnClock(const std::string& trouble) {
+void ClockService::OnClock(const std::string& trouble) {
   if (trouble.empty()) return core_.Event(EventLevel::kInfo, "the clock is right again", {});
   core_.Event(EventLevel::kWarn, "the clock may be wrong", {{"error", trouble}});
 }

@@ -1,4 +1,4 @@
-#include "cluster/upkeep/foreseen.h"
+#include "cluster/upkeep/projected_metadata.h"
 
 #include <algorithm>
 #include <string>
@@ -8,7 +8,7 @@
 
 namespace cairn::cluster {
 
-Metadata Foreseen(const MetadataView& view, const log::Log& log) {
+Metadata ProjectMetadata(const MetadataView& view, const log::Log& log) {
   constexpr size_t kPieceBytes = 1 << 20;
   Metadata metadata = view.metadata;
   const Offset end = log.end_offset();

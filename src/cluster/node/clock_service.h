@@ -1,4 +1,4 @@
-// ClockDesk: connects the ClockWatch of a node with the other nodes, the archive and operators.
+// ClockService: connects the ClockWatch of a node with the other nodes, the archive and operators.
 //
 // Thread-safe.
 #pragma once
@@ -11,11 +11,11 @@
 
 namespace cairn::cluster {
 
-class ClockDesk {
+class ClockService {
  public:
   using DoneCallback = broker::Broker::DoneCallback;
 
-  explicit ClockDesk(NodeCore& core);
+  explicit ClockService(NodeCore& core);
 
   // Call it once the node has its id. Blocks for the disk.
   absl::StatusOr<std::shared_ptr<ClockWatch>> MakeWatch();
