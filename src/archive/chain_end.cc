@@ -33,6 +33,8 @@ void Decode(const env::ObjectInfo& object, std::string_view tail, TailDone& done
 void ReadTailOnce(env::ObjectStore& store, const env::ObjectInfo& object, TailDone done) {
   store.Get(object.name, LikelyTailRange(object),
             [&store, object, done = std::move(done)](absl::StatusOr<std::string> bytes) mutable {
+              if (absl::IsOutOfRange(bytes.status()))
+                return done(absl::DataLossError(object.name + " is truncated"));
               if (!bytes.ok()) return done(bytes.status());
               const std::string_view read = *bytes;
               const auto tail_bytes =

@@ -50,6 +50,8 @@ void GetObjects(env::ObjectStore& store, std::vector<env::ObjectInfo> objects,
         store.Get(
             all[i].name, {},
             [results, i, then = std::move(received)](absl::StatusOr<std::string> content) mutable {
+              // Only an empty object ends before its first byte. Its parser reports the corruption.
+              if (absl::IsOutOfRange(content.status())) content = std::string();
               (*results)[i] = std::move(content);
               then((*results)[i].status());
             });
