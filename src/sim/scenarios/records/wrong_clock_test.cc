@@ -91,7 +91,9 @@ TEST_P(StartingClockTest, GrpcWritesJustAfterAStartObeyTheTimestampBounds) {
     return hosted != nullptr && hosted->replica != nullptr && hosted->replica->serves();
   };
   const size_t leader = serves(0) ? 0 : serves(1) ? 1 : 2;
-  world_.fabric.RunFor(60 * kSecond);  // the metadata snapshot includes the topic
+  // Without a controller, a node serves only the topics of its metadata snapshot.
+  for (int i = 0; i < 20; ++i) cluster_.OrderAndWait(cluster::ChangeSettings());
+  world_.fabric.RunFor(kSecond);
   // The leader starts alone, so it has no other clock to compare with.
   for (size_t i = 0; i < 3; ++i) cluster_.machine(i).Crash(/*silent=*/false);
   cluster_.machine(leader).Boot();
