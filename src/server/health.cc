@@ -11,6 +11,17 @@ namespace {
 constexpr std::string_view kServing = "serving";
 constexpr std::string_view kMember = "member";
 constexpr std::string_view kActive = "active";
+constexpr std::string_view kReplicasCheck = "replicas";
+constexpr std::string_view kLeadersCheck = "leaders";
+
+HealthWatch::State StateAfter(int64_t failed_polls, std::string_view check) {
+  if (failed_polls == 0) return HealthWatch::State::kPassing;
+  const bool settles =
+      check == kMember || check == kActive || check == kReplicasCheck || check == kLeadersCheck;
+  return settles && failed_polls * HealthWatch::kIntervalNs <= HealthWatch::kSettleNs
+             ? HealthWatch::State::kPending
+             : HealthWatch::State::kFailing;
+}
 
 }  // namespace
 
@@ -24,10 +35,12 @@ std::vector<http::HealthCheck> CheckHealth(const cluster::Node& node,
        .status = serving ? absl::OkStatus()
                          : absl::UnavailableError("the server is starting or shutting down")},
       {.name = kMember, .status = std::move(health.member)},
-      {.name = "replicas",
+      {.name = kReplicasCheck,
        .status = std::move(health.replicas),
        .tolerated = health.reaches_leaders},
-      {.name = "leaders", .status = std::move(health.leaders), .tolerated = health.reaches_leaders},
+      {.name = kLeadersCheck,
+       .status = std::move(health.leaders),
+       .tolerated = health.reaches_leaders},
       {.name = kActive, .status = std::move(health.active)},
       {.name = "disk", .status = std::move(health.disk)},
       {.name = "descriptors", .status = descriptors.Check()},
@@ -76,9 +89,10 @@ void HealthWatch::Look() {
   const std::vector<http::HealthCheck> checks = checks_();
   for (size_t i = 0; i < told_.size(); ++i) Set(i, Serves(rpc::kHealthServices[i], checks));
   for (const http::HealthCheck& check : checks) {
-    const bool changed =
-        check.status.ok() ? failing_.erase(check.name) > 0 : failing_.insert(check.name).second;
-    if (changed) on_change_(check);
+    int64_t& polls = failed_polls_[check.name];
+    const State before = StateAfter(polls, check.name);
+    polls = check.status.ok() ? 0 : polls + 1;
+    if (const State now = StateAfter(polls, check.name); now != before) on_change_(check, now);
   }
 }
 

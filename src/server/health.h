@@ -3,8 +3,8 @@
 
 #include <array>
 #include <functional>
+#include <map>
 #include <optional>
-#include <set>
 #include <string_view>
 #include <vector>
 
@@ -36,13 +36,18 @@ bool Serves(std::string_view service, const std::vector<http::HealthCheck>& chec
 class HealthWatch {
  public:
   static constexpr int64_t kIntervalNs = 200'000'000;
+  // Joining a cluster, opening replicas and electing leaders may take this long.
+  static constexpr int64_t kSettleNs = 15'000'000'000;
+
+  // kPending: a check of such a step fails, but for less than kSettleNs so far.
+  enum class State : uint8_t { kPassing, kPending, kFailing };
 
   using Checks = std::function<std::vector<http::HealthCheck>()>;
   using SetServing = std::function<void(std::string_view service, bool serving)>;
-  using OnChange = std::function<void(const http::HealthCheck& check)>;
+  using OnChange = std::function<void(const http::HealthCheck& check, State state)>;
 
   // `executor` outlives the watch. The functions run there, and once in Start; they must not block.
-  // `on_change` gets the checks that fail, and those that pass again.
+  // `on_change` gets each check whose state has changed.
   HealthWatch(env::Executor& executor, Checks checks, SetServing set, OnChange on_change);
 
   // Polls at once, and then every kIntervalNs. Call it once.
@@ -61,7 +66,7 @@ class HealthWatch {
   const OnChange on_change_;
   // Used on the executor, after Start.
   std::array<std::optional<bool>, rpc::kHealthServices.size()> told_;
-  std::set<std::string_view> failing_;  // names of checks
+  std::map<std::string_view, int64_t> failed_polls_;  // consecutive, by the name of the check
   env::Executor::TimerId timer_ = 0;
 };
 

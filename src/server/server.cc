@@ -170,10 +170,14 @@ std::vector<http::HealthCheck> Server::Impl::Health() const {
   return checks;
 }
 
-void Server::Impl::LogCheck(const http::HealthCheck& check) {
+void Server::Impl::LogCheck(const http::HealthCheck& check, HealthWatch::State state) {
   if (check.status.ok()) {
     logger_.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kInfo, "a check passes again",
                 {{"check", std::string(check.name)}});
+  } else if (state == HealthWatch::State::kPending) {
+    logger_.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kInfo, "a check is pending",
+                {{"check", std::string(check.name)},
+                 {"why", std::string(base::StdView(check.status.message()))}});
   } else {
     logger_.Log(monitoring::LogModule::kServer, monitoring::LogLevel::kWarn, "a check fails",
                 {{"check", std::string(check.name)},
@@ -185,7 +189,7 @@ void Server::Impl::StartHealth() {
   health_ = std::make_unique<HealthWatch>(
       network_, [this] { return Health(); },
       [this](std::string_view service, bool serving) { services_->SetServing(service, serving); },
-      [this](const http::HealthCheck& check) { LogCheck(check); });
+      [this](const http::HealthCheck& check, HealthWatch::State state) { LogCheck(check, state); });
   health_->Start();
 }
 

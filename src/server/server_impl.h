@@ -93,7 +93,7 @@ class Server::Impl {
   // at once, because the others may be waiting for it.
   void WaitWhenAlone();
   std::vector<http::HealthCheck> Health() const;
-  void LogCheck(const http::HealthCheck& check);
+  void LogCheck(const http::HealthCheck& check, HealthWatch::State state);
   void StartHealth();
 
   // ---- in server_node.cc ----

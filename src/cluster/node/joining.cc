@@ -20,6 +20,9 @@
 namespace cairn::cluster {
 namespace {
 
+// Nodes that start together may be unavailable to each other for this long.
+constexpr int64_t kQuietJoinMs = 15'000;
+
 // True if asking again cannot change the cluster's answer.
 bool IsRefusedForGood(const absl::Status& why) {
   const auto info = base::GetErrorInfo(why);
@@ -95,13 +98,15 @@ absl::Status Joining::EnterCluster() {
   with.addresses = [this] { return core_.JoinCandidates(); };
   with.request = {core_.directory->identity().node_uuid, core_.options.description};
   with.joined = [this](const JoinResponse& response) { return OnLetIn(response); };
-  with.refused = [this](const std::string& address, const absl::Status& why) {
+  with.refused = [this, began_ms = core_.NowMs()](const std::string& address,
+                                                  const absl::Status& why) {
     if (IsRefusedForGood(why)) {
       return core_.End(NodeEnd::kRefused,
                        base::StrCat("the cluster at ", address,
                                     " rejected this node: ", base::StdView(why.message())));
     }
-    core_.Event(EventLevel::kWarn, "not joined yet",
+    const bool expected = absl::IsUnavailable(why) && core_.NowMs() - began_ms < kQuietJoinMs;
+    core_.Event(expected ? EventLevel::kInfo : EventLevel::kWarn, "not joined yet",
                 {{"address", address}, {"error", std::string(why.message())}});
   };
   with.heard = [this](const base::Uuid& cluster) { OnClusterHeard(cluster); };

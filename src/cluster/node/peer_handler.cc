@@ -18,6 +18,8 @@ constexpr size_t kMaxRejectionsSaid = 100;
 // Part of the protocol: a refusal carries only its text, and a removed node may discard its data
 // only after these words. Releases before 0.5 do not send them.
 constexpr std::string_view kAfterItsReplicasMoved = " after its replicas had moved";
+// Members call a new node before it has stored its ID. If it cannot join, it warns itself.
+constexpr std::string_view kHasNoIdYet = "this is node 0, not ";
 
 }  // namespace
 
@@ -102,7 +104,8 @@ void PeerHandler::OnRejected(consensus::PeerRejection kind, const std::string& a
       !rejections_said_ms_.emplace(std::string(why.message()), now_ms).second) {
     return;
   }
-  core_.Event(EventLevel::kWarn, "peer connection rejected",
+  const bool expected = base::StdView(why.message()).find(kHasNoIdYet) != std::string::npos;
+  core_.Event(expected ? EventLevel::kInfo : EventLevel::kWarn, "peer connection rejected",
               {{"kind", std::string(consensus::ToString(kind))},
                {"address", address},
                {"error", std::string(why.message())}});
