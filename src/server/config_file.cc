@@ -29,9 +29,19 @@ absl::Status UnknownKey(const std::string& name, const YAML::Mark& mark, std::st
   for (const ConfigKey& key : ConfigKeys()) names.push_back(key.name);
   std::string wanted = name;
   std::replace(wanted.begin(), wanted.end(), '-', '_');
+  std::replace(wanted.begin(), wanted.end(), '.', '_');
+  // The defaults of topic settings, which Kafka names log.retention.ms and so on.
+  const std::string as_default =
+      "default_" + wanted.substr(wanted.starts_with("log_") || wanted.starts_with("num_") ? 4 : 0);
+  if (FindConfigKey(as_default) != nullptr) wanted = as_default;
+  const std::string_view nearest = base::NearestName(wanted, names);
+  const bool is_near =
+      base::EditDistance(wanted, nearest) <= std::max<size_t>(2, wanted.size() / 3) ||
+      nearest.starts_with(wanted);
   return At(file, mark,
-            base::StrCat("there is no key ", Quoted(name), "; did you mean \"",
-                         base::NearestName(wanted, names), "\"?"));
+            base::StrCat("there is no key ", Quoted(name), "; ",
+                         is_near ? base::StrCat("did you mean \"", nearest, "\"?")
+                                 : "`cairn docs config` lists the keys"));
 }
 
 absl::StatusOr<std::string> ValueText(const YAML::Node& value, std::string_view file,
