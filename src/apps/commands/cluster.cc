@@ -13,6 +13,7 @@
 #include "apps/command.h"
 #include "apps/commands/cluster_setup.h"
 #include "apps/find_node.h"
+#include "apps/interactive.h"
 #include "apps/mirror/standby_view.h"
 #include "apps/number_flag.h"
 #include "apps/report.h"
@@ -34,6 +35,7 @@ struct ClusterFlags {
   std::string node;
   std::string from;
   bool cancel = false;
+  bool all = false;    // of `status`
   std::string action;  // of `balance`
   int32_t partition = 0;
   std::vector<int32_t> partitions;  // of `unpin`
@@ -93,7 +95,34 @@ void PrintText(const PartitionStateInfo& partition) {
   std::cout << '\n';
 }
 
-void PrintText(const ClusterInfo& cluster, std::string_view standby) {
+bool NeedsAttention(const PartitionStateInfo& partition) {
+  return partition.leader == 0 || partition.under_replicated ||
+         std::ranges::any_of(partition.members, [&partition](const PartitionMember& member) {
+           return member.node != partition.leader &&
+                  (!member.in_sync || !member.votes || member.damaged || !member.reachable);
+         });
+}
+
+// Lists the partitions that need attention, those without a leader first, and counts the others.
+void SummarizePartitions(const std::vector<PartitionStateInfo>& partitions) {
+  constexpr size_t kMaxListed = 20;  // one failed node affects hundreds
+  size_t unhealthy = 0;
+  for (const bool leaderless : {true, false}) {
+    for (const PartitionStateInfo& partition : partitions) {
+      if ((partition.leader == 0) != leaderless || !NeedsAttention(partition)) continue;
+      if (++unhealthy <= kMaxListed) PrintText(partition);
+    }
+  }
+  if (unhealthy > kMaxListed)
+    std::cout << "  and " << WithCommas(unhealthy - kMaxListed) << " more that need attention\n";
+  std::cout << "  " << WithCommas(partitions.size() - unhealthy) << " healthy";
+  if (const auto pinned = std::ranges::count(partitions, true, &PartitionStateInfo::pinned);
+      pinned > 0)
+    std::cout << ", " << WithCommas(static_cast<uint64_t>(pinned)) << " pinned";
+  std::cout << "; --all or --topic lists each partition\n";
+}
+
+void PrintText(const ClusterInfo& cluster, std::string_view standby, const ClusterFlags& flags) {
   size_t short_of_copies = 0;
   size_t without_leader = 0;
   for (const auto& partition : cluster.partitions) {
@@ -110,7 +139,11 @@ void PrintText(const ClusterInfo& cluster, std::string_view standby) {
   if (without_leader > 0) std::cout << ", " << WithCommas(without_leader) << " without a leader";
   if (short_of_copies > 0) std::cout << ", " << WithCommas(short_of_copies) << " under-replicated";
   std::cout << '\n';
-  for (const PartitionStateInfo& partition : cluster.partitions) PrintText(partition);
+  if (PrintsToTerminal() && !flags.all && flags.topic.empty()) {
+    SummarizePartitions(cluster.partitions);
+  } else {
+    for (const PartitionStateInfo& partition : cluster.partitions) PrintText(partition);
+  }
   if (short_of_copies > 0) std::cout << "run `cairn cluster why` to see what is pending\n";
 }
 
@@ -123,7 +156,7 @@ absl::Status Status(StandbyReader& reader, const ClusterFlags& flags) {
       json["mirrors"][name] = MirrorStateJson(mirror);
     std::cout << base::DumpJson(json) << '\n';
   } else {
-    PrintText(cluster, StandbyLines(mirrors));
+    PrintText(cluster, StandbyLines(mirrors), flags);
   }
   return absl::OkStatus();
 }
@@ -328,11 +361,15 @@ void AddClusterCommand(CLI::App& app, Chosen& chosen) {
   auto [status, status_flags] = AddAdminSubcommand<ClusterFlags, StandbyReader>(
       *cluster, chosen, "status", "Show the nodes, and the leader and replicas of each partition",
       Status);
+  status->add_flag("--all", status_flags->all,
+                   "List every partition; a terminal otherwise gets a summary");
   status->add_option("--topic", status_flags->topic, "Show only the partitions of this topic")
       ->type_name("NAME");
 
-  AddAdminSubcommand<ClusterFlags>(
-      *cluster, chosen, "why", "Show pending cluster operations and what is blocking them", Why);
+  AddAdminSubcommand<ClusterFlags>(*cluster, chosen, "why",
+                                   "Show pending cluster operations and what is blocking them. For "
+                                   "an exit status, use `cairn cluster health`",
+                                   Why);
 
   AddMayStopCommand(*cluster, chosen);
 
