@@ -24,6 +24,15 @@
 namespace cairn::apps {
 namespace {
 
+// True if gRPC's message says that something listens at the address, but does not speak gRPC.
+bool WasClosedAtOnce(std::string_view message) {
+  const auto says = [message](std::string_view text) {
+    return message.find(text) != std::string_view::npos;
+  };
+  return says("failed to connect") && (says("Socket closed") || says("Connection reset") ||
+                                       says("Endpoint read failed") || says("Broken pipe"));
+}
+
 // Advice for errors whose message does not say what to do.
 std::string HintFor(const absl::Status& status, const std::string& reason) {
   if (reason == "OFFSET_OUT_OF_RANGE")
@@ -39,6 +48,11 @@ std::string HintFor(const absl::Status& status, const std::string& reason) {
   if (reason == "QUOTA_EXCEEDED") return "`cairn quota list` shows the quotas and their usage";
   if (reason == "TOPIC_EXISTS") return "inspect it with `cairn topic describe NAME`";
   if (reason.empty() && status.code() == absl::StatusCode::kUnavailable) {
+    if (WasClosedAtOnce(base::StdView(status.message()))) {
+      return "the server closed the connection. Use its RPC port (8400 by default), not its gossip "
+             "port (8401). For TLS, use --tls-ca-file and either --user or --tls-cert-file with "
+             "--tls-key-file";
+    }
     return "is the server running? Start one with `cairn server`, or specify its address with "
            "--addr. For TLS, use --tls-ca-file and either --user or --tls-cert-file with "
            "--tls-key-file";
@@ -158,6 +172,12 @@ absl::StatusOr<std::string> PasswordOf(const ClientFlags& flags) {
 }
 
 absl::StatusOr<ClientOptions> OptionsOf(const ClientFlags& flags) {
+  // The client library accepts gRPC's "dns:///HOST:PORT".
+  if (const size_t at = flags.address.find("://");
+      at != std::string::npos && flags.address.compare(at, 4, ":///") != 0) {
+    return absl::InvalidArgumentError(
+        "--addr takes HOST:PORT, not a URL: omit the scheme, and use --tls-ca-file for TLS");
+  }
   CAIRN_ASSIGN_OR_RETURN(std::string password, PasswordOf(flags));
   return ClientOptions{.address = flags.address,
                        .tls = flags.tls,
@@ -183,7 +203,12 @@ absl::StatusOr<std::shared_ptr<Client>> Connect(const ClientFlags& flags) {
 int Fail(const Chosen& chosen, const absl::Status& status) {
   const std::string reason = ErrorReason(status);
   const std::string hint = HintFor(status, reason);
-  const std::string message = OneLine(base::StdView(status.message()));
+  std::string message = OneLine(base::StdView(status.message()));
+  // The node advises creating a missing topic, whatever the request was.
+  if (const size_t advice = message.find("; create it with");
+      advice != std::string::npos && chosen.name.starts_with("topic delete")) {
+    message.replace(advice, std::string::npos, "; `cairn topic list` shows the topics");
+  }
   if (chosen.output == OutputFormat::kJson) {
     nlohmann::ordered_json error = {{"code", absl::StatusCodeToString(status.code())},
                                     {"message", std::string(base::StdView(status.message()))}};

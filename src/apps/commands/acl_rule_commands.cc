@@ -10,6 +10,8 @@
 #include "apps/acl_rules.h"
 #include "apps/admin_command.h"
 #include "apps/interactive.h"
+#include "apps/report.h"
+#include "apps/usage.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -64,9 +66,28 @@ void PrintAclRules(const std::vector<AclRule>& rules, std::string_view verb, boo
   }
 }
 
+// Only a warning: the user may be created later, or log in with a certificate or a token.
+void WarnOfUnknownUser(Admin& admin, std::string_view principal) {
+  constexpr std::string_view kUserPrefix = "User:";
+  if (!principal.starts_with(kUserPrefix) || principal.find_first_of("*=") != std::string::npos)
+    return;
+  const std::string name(principal.substr(kUserPrefix.size()));
+  const auto info = admin.ListUsers();
+  if (!info.ok() || !info->in_use) return;  // the name cannot be checked
+  std::vector<std::string> names = {"admin"};
+  for (const UserInfo& user : info->users) names.push_back(user.name);
+  const std::string nearest = Nearest(name, names);
+  if (nearest == name) return;
+  std::cerr << "warning: no user with a password is named " << Printable(name)
+            << (nearest.empty() ? "" : "; did you mean '" + Printable(nearest) + "'?") << '\n';
+}
+
 absl::Status AddRules(Admin& admin, const AclRuleFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<AclRule> rules, RulesOf(flags.words));
-  return AddAclRules(admin, rules, flags.client.output);
+  CAIRN_RETURN_IF_ERROR(AddAclRules(admin, rules, flags.client.output));
+  if (flags.client.output == OutputFormat::kText && !rules.empty())
+    WarnOfUnknownUser(admin, rules.front().principal);
+  return absl::OkStatus();
 }
 
 // A mistyped rule must not look like a revoked permission, so each rule has to exist.

@@ -54,6 +54,12 @@ uint64_t TotalLag(const GroupInfo& info) {
   return total;
 }
 
+// Kafka's state "Empty" means that a queue has no workers, not that it has no jobs.
+std::string GroupStateText(const GroupSummary& group) {
+  if (!group.is_queue) return group.state;
+  return group.state == "Empty" ? "queue, no workers" : "queue, active";
+}
+
 absl::Status ListGroups(GroupAdmin& admin, const GroupFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const auto groups, admin.ListGroups());
   if (!flags.json() && PrintsToTerminal()) {
@@ -62,8 +68,8 @@ absl::Status ListGroups(GroupAdmin& admin, const GroupFlags& flags) {
     for (const GroupSummary& one : groups) {
       const auto info = failure.ok() ? admin.DescribeGroup(one.group) : failure;
       if (!absl::IsNotFound(info.status())) failure = info.status();
-      rows.push_back({Printable(one.group), one.state + (one.is_queue ? " queue" : ""),
-                      std::to_string(one.members), info.ok() ? WithCommas(TotalLag(*info)) : "-"});
+      rows.push_back({Printable(one.group), GroupStateText(one), std::to_string(one.members),
+                      info.ok() ? WithCommas(TotalLag(*info)) : "-"});
     }
     std::cout << AlignedTable(rows);
     if (!failure.ok())
@@ -130,6 +136,7 @@ absl::Status DescribeGroup(GroupAdmin& admin, const GroupFlags& flags) {
   }
   if (info.is_queue) {
     PrintQueue(info);
+    if (PrintsToTerminal()) PrintQueueSettings(info);
     return absl::OkStatus();
   }
   std::cout << Printable(info.group) << "  " << info.state << ", " << info.members.size()
@@ -193,7 +200,13 @@ absl::StatusOr<GroupReset> ReadReset(const GroupFlags& flags) {
 
 absl::Status ResetGroup(GroupAdmin& admin, const GroupFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const GroupReset reset, ReadReset(flags));
+  const bool is_new = !flags.json() && absl::IsNotFound(admin.DescribeGroup(flags.group).status());
   CAIRN_ASSIGN_OR_RETURN(const auto offsets, admin.ResetOffsets(reset));
+  if (is_new) {
+    std::cerr << "warning: this " << (flags.dry_run ? "would create" : "created")
+              << " the new group " << Printable(flags.group)
+              << "; `cairn group list` shows the existing ones\n";
+  }
   GroupJson json = GroupJson::array();
   for (const PartitionOffset& one : offsets) {
     json.push_back({{"topic", one.topic}, {"partition", one.partition}, {"offset", one.offset}});

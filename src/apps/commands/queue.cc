@@ -95,9 +95,7 @@ absl::Status DescribeQueue(GroupAdmin& admin, const QueueFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const GroupInfo info, FindQueue(admin, flags.group));
   if (!flags.json()) {
     PrintQueue(info);
-    if (!info.settings.empty()) std::cout << "settings:\n";
-    for (const auto& [name, value] : info.settings)
-      std::cout << "  " << name << '=' << value << '\n';
+    PrintQueueSettings(info);
     return absl::OkStatus();
   }
   QueueJson json = JsonOfQueue(info);

@@ -233,8 +233,17 @@ absl::StatusOr<TopicInfo> WarnOfTwoReplicas(absl::StatusOr<TopicInfo> topic) {
   return topic;
 }
 
+// "--retention-ms 7" was probably meant as days.
+void WarnOfShortRetention(const TopicFlags& flags) {
+  const int64_t ms = flags.topic.settings.retention_ms.value_or(0);
+  if (ms <= 0 || ms >= 1000 || flags.client.output == OutputFormat::kJson) return;
+  std::cerr << "warning: records expire after " << ms << " ms; for days, use --retention-ms " << ms
+            << "d\n";
+}
+
 // Tries every name while the cluster answers, and returns the first error.
 absl::Status CreateTopics(Admin& admin, const TopicFlags& flags) {
+  WarnOfShortRetention(flags);
   absl::Status result;
   NewTopic topic = flags.topic;
   for (const std::string& name : flags.names) {
@@ -342,6 +351,7 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
   auto [alter, alter_flags] = AddAdminSubcommand<TopicFlags>(
       *topic, chosen, "alter", "Change a topic's settings",
       [](Admin& admin, const TopicFlags& flags) {
+        WarnOfShortRetention(flags);
         const auto altered = admin.AlterTopic(flags.topic.name, flags.topic.settings,
                                               flags.replication_factor, flags.partition_count);
         return PrintOr(flags.replication_factor ? WarnOfTwoReplicas(altered) : altered,

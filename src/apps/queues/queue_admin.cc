@@ -183,6 +183,11 @@ void PrintQueue(const GroupInfo& info) {
   if (!info.dead_letter_error.empty()) std::cout << OneLine(info.dead_letter_error) << '\n';
 }
 
+void PrintQueueSettings(const GroupInfo& info) {
+  if (!info.settings.empty()) std::cout << "settings:\n";
+  for (const auto& [name, value] : info.settings) std::cout << "  " << name << '=' << value << '\n';
+}
+
 void AddBacklogJson(const GroupInfo::Jobs& jobs, nlohmann::ordered_json& partition) {
   partition["available"] = jobs.available;
   partition["acquired"] = jobs.acquired;

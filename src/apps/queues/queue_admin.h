@@ -39,6 +39,7 @@ void AddQueueJson(const GroupInfo& info, nlohmann::ordered_json& json);
 
 // The text of `cairn group describe`.
 void PrintQueue(const GroupInfo& info);
+void PrintQueueSettings(const GroupInfo& info);
 // Adds the backlog to a partition of its JSON.
 void AddBacklogJson(const GroupInfo::Jobs& jobs, nlohmann::ordered_json& partition);
 
