@@ -25,6 +25,7 @@ cairn_layer(apps EXCEPTIONS
        commands/schema.cc schema/registry_client.cc schema/schema_import.cc schema/record_encoder.cc schema/topic_review.cc
        backup/restore_schemas.cc backup/saved_schemas.cc mirror/mirror_schemas.cc mirror/source_schemas.cc
        commands/cluster_health.cc commands/cluster_init.cc mirror/standby_view.cc mirror/stored_scope.cc
+       config_sections.cc examples.cc spellings.cc
   DEPENDS cairn::server cairn::client_tools cairn::sim cairn::backup cairn::mirror cairn::archive cairn::security cairn::json absl::time absl::strings
           CLI11::CLI11 PkgConfig::libarchive PkgConfig::rdkafka)
 
@@ -33,7 +34,7 @@ target_link_libraries(cairn PRIVATE cairn::apps)
 
 cairn_test(apps SOURCES acl_rules_test.cc tar_writer_test.cc cluster_view_test.cc kafka_acls_test.cc number_flag_test.cc option_text_test.cc policy_check_test.cc report_test.cc safe_output_test.cc separator_flag_test.cc terminal_test.cc
           top_screen_test.cc usage_test.cc why_text_test.cc records/produce_source_test.cc records/record_json_test.cc
-          records/record_printer_test.cc records/record_reader_test.cc records/start_position_test.cc
+          records/record_printer_test.cc records/record_reader_test.cc records/start_position_test.cc program_test.cc
   DEPENDS cairn::env_testing)
 
 set(docs_dir ${CMAKE_CURRENT_BINARY_DIR}/docs)

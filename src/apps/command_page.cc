@@ -1,12 +1,16 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <map>
+#include <set>
 #include <string_view>
 #include <vector>
 
+#include "absl/strings/str_join.h"
 #include "apps/command.h"
 #include "apps/manual.h"
 #include "apps/option_text.h"
 #include "apps/usage.h"
+#include "base/strings.h"
 
 namespace cairn::apps {
 namespace {
@@ -28,72 +32,118 @@ bool Has(const CLI::App& command, const CLI::Option& option) {
 
 bool IsHelp(const CLI::Option& option) { return option.check_lname("help"); }
 
-// The command with its arguments, as a user types it.
-std::string Usage(const CLI::App& command) {
-  std::string out = "cairn " + CommandPath(command);
+// True for an argument whose description, such as "Topic name", only repeats the command.
+bool IsPlainName(const CLI::Option& option) {
+  const std::string& text = option.get_description();
+  return option.get_positional() && text.ends_with(" name") && std::ranges::count(text, ' ') == 1;
+}
+
+// "DEST [TOPIC...]"; "" for one required argument, which the example shows.
+std::string ArgumentsOf(const CLI::App& command) {
+  std::string out;
   for (const CLI::Option* option : command.get_options()) {
     if (!option->get_positional()) continue;
     const bool many = option->get_expected_max() > 1;
     const std::string name = option->get_name(true) + (many ? "..." : "");
-    out += option->get_required() ? " " + name : " [" + name + "]";
+    if (!out.empty()) out += ' ';
+    out += option->get_required() ? name : "[" + name + "]";
   }
-  return out;
+  return out.find_first_of(" [.") == std::string::npos ? "" : out;
 }
 
-std::string OptionRow(const CLI::Option& option) {
+// A conflict between two options is stated at the later one.
+std::string OptionItem(const CLI::App& command, const CLI::Option& option) {
+  const auto all = command.get_options();
+  std::set<CLI::Option*> excludes = option.get_excludes();
+  std::erase_if(excludes, [&](const CLI::Option* other) {
+    return std::ranges::find(all, other) > std::ranges::find(all, &option);
+  });
   const bool positional = option.get_positional();
   const std::string value = positional ? "" : ValueName(option);
-  return "| `" + option.get_name(positional, true) + (value.empty() ? "" : " " + value) + "` | " +
-         MarkdownCell(OptionText(option, "`")) + " |\n";
+  return "* `" + option.get_name(positional, true) + (value.empty() ? "" : " " + value) +
+         "`: " + MarkdownCell(OptionText(option, "`", excludes)) + "\n";
 }
 
-constexpr std::string_view kTable = "\n| Option | Description |\n|---|---|\n";
-
-// The options that all client commands share.
-std::vector<const CLI::Option*> SharedOptions(const CLI::App& model) {
-  std::vector<const CLI::Option*> options = model.get_options();
-  options.erase(std::remove_if(options.begin(), options.end(),
-                               [](const CLI::Option* option) { return IsHelp(*option); }),
-                options.end());
-  return options;
+std::string CommandLink(const CLI::App& command) {
+  std::string anchor = CommandPath(command);
+  std::ranges::replace(anchor, ' ', '-');
+  return base::StrCat("[", CommandPath(command), "](#cairn-", anchor, ")");
 }
 
-void AppendCommand(const CLI::App& command, const std::vector<const CLI::Option*>& shared,
-                   std::string& out) {
-  const bool alone = command.get_parent()->get_parent() == nullptr;
-  out += (alone ? "\n## cairn " : "\n### cairn ") + CommandPath(command) + "\n\n`" +
-         Usage(command) + "`\n\n" + command.get_description() + ".\n";
-  if (CommandPath(command) == kServer) {
-    out +=
-        "\n"
-        "Accepts `--config-file` and a flag for each [configuration "
-        "setting](ops/configuration.md).\n";
-  } else {
-    const bool asks = std::all_of(shared.begin(), shared.end(),
-                                  [&](const CLI::Option* option) { return Has(command, *option); });
-    std::string rows;
-    for (const CLI::Option* option : command.get_options()) {
-      const bool told = asks && std::any_of(shared.begin(), shared.end(), [&](const auto* other) {
-                          return Same(*option, *other);
-                        });
-      if (!IsHelp(*option) && !told) rows += OptionRow(*option);
+bool AnyConnects(const CLI::App& command) {
+  return command.get_option_no_throw("--profile") != nullptr ||
+         std::ranges::any_of(command.get_subcommands({}),
+                             [](const CLI::App* sub) { return AnyConnects(*sub); });
+}
+
+void FindOfflineCommands(const CLI::App& command, std::vector<std::string>& names) {
+  if (!AnyConnects(command)) return names.push_back("`" + CommandPath(command) + "`");
+  for (const CLI::App* sub : command.get_subcommands({})) FindOfflineCommands(*sub, names);
+}
+
+// Writes the sections of the commands. The first command with an option describes it, and the
+// others link there.
+class CommandSections {
+ public:
+  // `connection` has the connection options, and outlives this object.
+  explicit CommandSections(const CLI::App& connection) : connection_(connection) {}
+
+  void Append(const CLI::App& command, std::string& out) {
+    const auto below = command.get_subcommands({});
+    const bool is_top = command.get_parent()->get_parent() == nullptr;
+    if (is_top || below.empty()) {
+      const std::string name = "cairn " + CommandPath(command);
+      out +=
+          base::StrCat(is_top ? "\n## " : "\n### ", name, "\n\n", command.get_description(), ".");
+      if (const std::string usage = ArgumentsOf(command); !usage.empty())
+        out += " Arguments: `" + usage + "`.";
+      for (const std::string& alias : command.get_aliases())
+        out += base::StrCat(" Alias: `", alias, "`.");
+      out += '\n';
     }
-    if (!rows.empty()) out.append(kTable).append(rows);
-    if (asks) out += "\nAlso accepts the [connection options](#connection-options).\n";
+    for (const CLI::App* sub : below) Append(*sub, out);
+    if (!below.empty()) return;
+    const HelpFooter footer = FooterOf(command);
+    // An example without arguments would repeat the heading.
+    if (footer.examples != std::vector{"cairn " + CommandPath(command)}) {
+      out += "\n    " + absl::StrJoin(footer.examples, "\n    ") + "\n";
+    }
+    if (const std::string items = Options(command); !items.empty()) out += "\n" + items;
+    if (!footer.notes.empty() && notes_.insert(footer.notes).second)
+      out += "\n" + footer.notes + "\n";
   }
-  // A command without its own footer inherits the program's footer.
-  if (command.get_footer() != command.get_parent()->get_footer()) {
-    out += "\n" + command.get_footer() + "\n";
-  }
-}
 
-// The commands without commands below them, in the order of the help.
-void AppendBelow(const CLI::App& command, const std::vector<const CLI::Option*>& shared,
-                 std::string& out) {
-  const auto below = command.get_subcommands({});
-  if (below.empty()) AppendCommand(command, shared, out);
-  for (const CLI::App* sub : below) AppendBelow(*sub, shared, out);
-}
+ private:
+  std::string Options(const CLI::App& command) {
+    if (CommandPath(command) == kServer) {
+      return "Accepts `--config-file` and a flag for each [configuration "
+             "setting](ops/configuration.md).\n";
+    }
+    std::string items;
+    std::map<std::string, std::vector<std::string>> elsewhere;  // names, by the link to their text
+    for (const CLI::Option* option : command.get_options()) {
+      const bool is_shared = Has(connection_, *option);
+      if (IsHelp(*option) || IsPlainName(*option) || (is_shared && AnyConnects(command))) continue;
+      const std::string item = OptionItem(command, *option);
+      const auto [first, is_new] =
+          links_.emplace(item, is_shared ? "[above](#connection-options)" : CommandLink(command));
+      // A link saves nothing for a text of a few words.
+      constexpr size_t kShortText = 16;
+      if (!is_shared && (is_new || OptionText(*option).size() <= kShortText)) {
+        items += item;
+      } else {
+        elsewhere[first->second].push_back("`" + option->get_name(option->get_positional()) + "`");
+      }
+    }
+    for (const auto& [link, names] : elsewhere)
+      items += base::StrCat("* ", absl::StrJoin(names, ", "), ": see ", link, "\n");
+    return items;
+  }
+
+  const CLI::App& connection_;
+  std::map<std::string, std::string> links_;  // by the option's list item
+  std::set<std::string> notes_;
+};
 
 }  // namespace
 
@@ -110,26 +160,23 @@ std::string CommandsPage(const CLI::App& app) {
   CLI::App model;
   ClientFlags flags;
   AddClientFlags(model, flags);
-  const auto shared = SharedOptions(model);
+  std::vector<std::string> links;
+  for (const CLI::App* command : app.get_subcommands({})) links.push_back(CommandLink(*command));
+  std::vector<std::string> offline;
+  FindOfflineCommands(app, offline);
 
-  std::string out =
+  std::string out = base::StrCat(
       "# Command reference\n\n"
-      "This page lists all `cairn` commands. It is generated by `cairn docs commands` from the "
-      "same source as each command's `--help`.\n\n"
-      "| Command | Description |\n"
-      "|---|---|\n";
-  for (const CLI::App* command : app.get_subcommands({})) {
-    const std::string& name = command->get_name();
-    out.append("| [`cairn ").append(name).append("`](#cairn-").append(name).append(") | ");
-    out.append(MarkdownCell(command->get_description())).append(" |\n");
+      "This page is generated by `cairn docs commands` from the same source as each command's "
+      "`--help`.\n\n"
+      "Commands: ",
+      absl::StrJoin(links, ", "),
+      ".\n\n## Connection options\n\nAll commands accept these options, except ",
+      absl::StrJoin(offline, ", "),
+      ". Where `--user` names the subject of a command, log in with `--login-user`.\n\n");
+  for (const CLI::Option* option : model.get_options()) {
+    if (!IsHelp(*option)) out += OptionItem(model, *option);
   }
-  out +=
-      "\n"
-      "## Connection options\n\n"
-      "Every command that connects to a cluster accepts these options. To avoid repeating them, "
-      "set the corresponding environment variables.\n";
-  out += kTable;
-  for (const CLI::Option* option : shared) out += OptionRow(*option);
   out +=
       "\n"
       "## Exit codes\n\n"
@@ -140,12 +187,8 @@ std::string CommandsPage(const CLI::App& app) {
       "| 2 | Usage error. `cairn server` also uses this code for fatal errors that a restart "
       "cannot fix; see its log. |\n"
       "| 3 | Access denied (`cairn acl check` only). |\n";
-  for (const CLI::App* command : app.get_subcommands({})) {
-    if (!command->get_subcommands({}).empty()) {
-      out += "\n## cairn " + command->get_name() + "\n\n" + command->get_description() + ".\n";
-    }
-    AppendBelow(*command, shared, out);
-  }
+  CommandSections sections(model);
+  for (const CLI::App* command : app.get_subcommands({})) sections.Append(*command, out);
   return out;
 }
 

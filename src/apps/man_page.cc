@@ -44,6 +44,9 @@ void AppendCommand(const CLI::App& command, std::string& out) {
     }
     out += " [options]\n" + Escape(command.get_description()) + ".\n";
     for (const CLI::Option* option : command.get_options()) AppendOption(*option, out);
+    out += ".PP\nExamples:\n.RS\n.nf\n";
+    for (const std::string& example : FooterOf(command).examples) out += Escape(example) + '\n';
+    out += ".fi\n.RE\n";
   }
   for (const CLI::App* sub : below) AppendCommand(*sub, out);
 }

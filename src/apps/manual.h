@@ -5,8 +5,16 @@
 #include <CLI/CLI.hpp>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace cairn::apps {
+
+// The text after the options in a command's help.
+struct HelpFooter {
+  std::string notes;
+  std::vector<std::string> examples;  // shell commands
+};
+HelpFooter FooterOf(const CLI::App& command);
 
 // cairn(1) in roff (man-pages(7)).
 std::string ManPage(const CLI::App& app);

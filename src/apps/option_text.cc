@@ -46,6 +46,11 @@ std::string ValueName(const CLI::Option& option) {
 }
 
 std::string OptionText(const CLI::Option& option, std::string_view quote) {
+  return OptionText(option, quote, option.get_excludes());
+}
+
+std::string OptionText(const CLI::Option& option, std::string_view quote,
+                       const std::set<CLI::Option*>& excludes) {
   std::string out = option.get_description();
   const auto add = [&](std::string_view what, const std::string& value) {
     if (!value.empty()) out.append(". ").append(what).append(value);
@@ -57,7 +62,7 @@ std::string OptionText(const CLI::Option& option, std::string_view quote) {
   add("Default: ", quoted(option.get_default_str()));
   add("Environment: ", quoted(option.get_envname()));
   add("Requires ", Names(option.get_needs(), quote));
-  add("Cannot be combined with ", Names(option.get_excludes(), quote));
+  add("Cannot be combined with ", Names(excludes, quote));
   if (option.get_required() && !option.get_positional()) out += ". Required";
   return out;
 }

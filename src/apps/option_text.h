@@ -2,6 +2,7 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -13,6 +14,10 @@ std::string ValueName(const CLI::Option& option);
 // What the option is for, with its range, default and variable. `quote` stands around values and
 // names.
 std::string OptionText(const CLI::Option& option, std::string_view quote = "");
+
+// The same, but names only the conflicting options in `excludes`.
+std::string OptionText(const CLI::Option& option, std::string_view quote,
+                       const std::set<CLI::Option*>& excludes);
 
 // --help in these words.
 class HelpFormatter : public CLI::Formatter {

@@ -48,8 +48,8 @@ TEST(CommandsPageTest, ExplainsEachOptionInWords) {
   const auto app = MakeApp(chosen);
   const std::string page = CommandsPage(*app);
   EXPECT_NE(page.find("\n### cairn topic create\n"), std::string::npos);
-  EXPECT_NE(page.find("| `--partitions N` | "), std::string::npos);
-  for (const std::string_view word : {" in [", "POSITIVE", "NONNEGATIVE", "->", "` |  |"}) {
+  EXPECT_NE(page.find("* `--partitions N`: "), std::string::npos);
+  for (const std::string_view word : {" in [", "POSITIVE", "NONNEGATIVE", "->", "`: \n"}) {
     EXPECT_EQ(page.find(word), std::string::npos) << word;
   }
 }

@@ -10,6 +10,7 @@
 #include "apps/option_text.h"
 #include "apps/profiles.h"
 #include "apps/safe_output.h"
+#include "apps/spellings.h"
 #include "apps/usage.h"
 #include "base/malloc_tuning.h"
 #include "otel/grpc_log.h"
@@ -35,10 +36,11 @@ std::unique_ptr<CLI::App> MakeApp(Chosen& chosen) {
         AddClusterCommand, AddBackupCommand,  AddRestoreCommand, AddExportCommand,
         AddApplyCommand,   AddMirrorCommand,  AddTopCommand,     AddDebugCommand,
         AddLogCommand,     AddCertsCommand,   AddArchiveCommand, AddAclCommand,
-        AddUserCommand,    AddQuotaCommand,   AddBenchCommand,   AddSimCommand,
-        AddProfileCommand, AddDocsCommand,    AddVersionCommand, AddHelpCommand}) {
+        AddUserCommand,    AddQuotaCommand,   AddBenchCommand,   AddProfileCommand,
+        AddVersionCommand, AddHelpCommand,    AddDocsCommand,    AddSimCommand}) {
     add(*app, chosen);
   }
+  AddCommandAliases(*app);
   AddExamples(*app);
   return app;
 }
@@ -54,7 +56,9 @@ int RunProgram(int argc, char** argv) {
   const auto app = MakeApp(chosen);
   const SafeOutput safe_output(std::cout);
   const SafeOutput safe_errors(std::cerr);
-  const std::vector<std::string> arguments = WithCommandFirst(*app, {argv + 1, argv + argc});
+  // Before the profile is chosen: an address in any spelling must not get its credentials.
+  const std::vector<std::string> arguments =
+      WithOwnSpellings(*app, WithCommandFirst(*app, {argv + 1, argv + argc}));
   const CLI::App& command = *FindCommand(*app, arguments).first;
   if (command.get_option_no_throw("--profile") != nullptr) {
     if (const absl::Status applied = ApplyProfile(arguments); !applied.ok()) {

@@ -4,26 +4,12 @@
 
 #include "apps/command.h"
 #include "apps/report.h"
+#include "apps/spellings.h"
 #include "base/nearest_name.h"
 #include "base/strings.h"
 
 namespace cairn::apps {
 namespace {
-
-// Commands of Redpanda's rpk. They are no aliases, because their options and output differ.
-constexpr std::pair<std::string_view, std::string_view> kRpkCommands[] = {
-    {"cluster config", "cluster set"},
-    {"cluster info", "cluster status"},
-    {"cluster maintenance", "cluster demote"},
-    {"cluster metadata", "cluster status"},
-    {"cluster quotas", "quota"},
-    {"group seek", "group reset"},
-    {"topic add-partitions", "topic alter --partitions"},
-    {"topic alter-config", "topic alter --config"},
-    {"topic consume", "consume"},
-    {"topic produce", "produce"},
-    {"topic trim-prefix", "topic delete-records"},
-};
 
 // The command that was being parsed when it went wrong: the innermost one that was named.
 const CLI::App& Innermost(const CLI::App& app) {
@@ -65,8 +51,8 @@ std::pair<const CLI::App*, size_t> FindCommand(const CLI::App& app,
   const CLI::App* command = &app;
   size_t used = 0;
   for (; used < words.size(); ++used) {
-    const auto below = command->get_subcommands(
-        [&](const CLI::App* one) { return one->get_name() == words[used]; });
+    const auto below =
+        command->get_subcommands([&](const CLI::App* one) { return one->check_name(words[used]); });
     if (below.empty()) break;
     command = below.front();
   }
@@ -78,6 +64,7 @@ std::vector<std::string> WithCommandFirst(const CLI::App& app, std::vector<std::
   model.set_help_flag();
   ClientFlags flags;
   AddClientFlags(model, flags);
+  model.add_option("--bootstrap-server,--broker-list,--brokers,--login-user");
   size_t leading = 0;
   while (leading < arguments.size() && arguments[leading].starts_with('-')) {
     const size_t equals = arguments[leading].find('=');
@@ -98,15 +85,18 @@ std::string HelpOf(const CLI::App& command) {
 }
 
 std::string UnknownCommand(const CLI::App& parent, const std::string& word) {
-  const std::string typed = CommandPath(parent) + " " + word;
-  for (const auto& [theirs, ours] : kRpkCommands) {
-    if (typed == theirs)
-      return base::StrCat("unknown command '", word, "'; use `cairn ", ours, "`");
+  if (const std::string hint = SpellingHint(parent, word); !hint.empty()) {
+    return base::StrCat("unknown command '", word, "'; ", hint);
   }
   return "unknown command '" + word + "'" + DidYouMean(word, CommandNames(parent));
 }
 
 std::string Nearest(std::string_view word, const std::vector<std::string>& candidates) {
+  // The server's flags for topic settings have this prefix.
+  if (word.starts_with("--")) {
+    std::string prefixed = base::StrCat("--default-", word.substr(2));
+    if (std::ranges::count(candidates, prefixed) > 0) return prefixed;
+  }
   std::string best;
   size_t best_distance = std::max<size_t>(2, word.size() / 3) + 1;
   for (const std::string& candidate : candidates) {
@@ -124,12 +114,23 @@ std::string ExplainParseError(const CLI::App& app, const CLI::ParseError& error)
   std::string message = error.what();
   const bool lacks_command = !CommandNames(command).empty() && app.remaining(true).empty();
   if (lacks_command && error.get_name() == "RequiredError") return HelpOf(command);
-  for (const std::string& rest : app.remaining(true)) {
+  std::vector<std::string> unknown = app.remaining(true);
+  // In `cairn topic --bootstrap-server ADDRESS --list`, the last option has the useful hint.
+  if (!unknown.empty() && unknown.front().starts_with('-')) {
+    const auto hinted = std::ranges::find_if(unknown, [&command](const std::string& word) {
+      return word.starts_with('-') && !SpellingHint(command, word).empty();
+    });
+    if (hinted != unknown.end()) unknown.erase(unknown.begin(), hinted);
+  }
+  for (const std::string& rest : unknown) {
     if (rest.size() > 1 && rest[0] == '-') {
       const std::string name = rest.substr(0, rest.find('='));
       message = "unknown option '" + name + "'";
-      // One letter is no basis for a guess.
-      if (name.size() > 2) message += DidYouMean(name, OptionNames(command));
+      if (const std::string hint = SpellingHint(command, name); !hint.empty()) {
+        message += "; " + hint;
+      } else if (name.size() > 2) {  // one letter is no basis for a guess
+        message += DidYouMean(name, OptionNames(command));
+      }
     } else if (!CommandNames(command).empty()) {
       message = UnknownCommand(command, rest);
     } else {

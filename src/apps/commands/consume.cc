@@ -382,7 +382,7 @@ void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
                    "Decode binary records to JSON, for output and for --field, using the schemas "
                    "in this directory (see the server's --record-schemas)")
       ->type_name("DIR")
-      ->check(CLI::ExistingDirectory);
+      ->check(CLI::ExistingDirectory.description(""));
   command
       ->add_option("--schema-registry-url", flags->registry.url,
                    "Decode records with the schemas in this Confluent-compatible schema registry")

@@ -115,11 +115,6 @@ void AddGossipCommands(CLI::App& cluster, Chosen& chosen) {
                                   "List all gossip members, including those that are not cairn "
                                   "nodes, with their status: alive, left or failed",
                                   Members);
-  auto [event, event_flags] = AddAdminSubcommand<GossipFlags>(
-      cluster, chosen, "event", "Send a user event to all members", SendEvent);
-  event->add_option("NAME", event_flags->name, "Event name")->required();
-  event->add_option("PAYLOAD", event_flags->payload,
-                    "Event payload; the name and payload together are limited to 512 bytes");
   CLI::App* keys = cluster.add_subcommand("keys", "Manage gossip encryption keys");
   keys->require_subcommand(1);
   AddKeyCommand(*keys, chosen, "list", "List the keys and the number of members that have each one",
@@ -133,6 +128,11 @@ void AddGossipCommands(CLI::App& cluster, Chosen& chosen) {
   AddKeyCommand(*keys, chosen, "remove", "Remove a key that is not the primary key of any member",
                 KeyOperation::kRemove);
   AddKeygen(cluster, chosen);
+  auto [event, event_flags] = AddAdminSubcommand<GossipFlags>(
+      cluster, chosen, "event", "Send a user event to all members", SendEvent);
+  event->add_option("NAME", event_flags->name, "Event name")->required();
+  event->add_option("PAYLOAD", event_flags->payload,
+                    "Event payload; the name and payload together are limited to 512 bytes");
 }
 
 }  // namespace cairn::apps

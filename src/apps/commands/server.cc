@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "apps/command.h"
+#include "apps/config_sections.h"
 #include "base/status_macros.h"
 #include "server/run_server.h"
 #include "server/server_config.h"
@@ -48,6 +49,28 @@ int Run(const ServerFlags& flags, const Chosen& chosen) {
       [&flags] { return Load(flags); });
 }
 
+CLI::Option* AddConfigFlag(CLI::App& command, const server::ConfigKey& key,
+                           const server::ServerConfig& defaults,
+                           const std::shared_ptr<ServerFlags>& flags) {
+  const std::string name(key.name);
+  std::string flag = "--" + name;
+  std::string variable = "CAIRN_" + name;
+  for (char& letter : flag) letter = letter == '_' ? '-' : letter;
+  for (char& letter : variable) letter = static_cast<char>(std::toupper(letter));
+  // The environment is read by LoadConfig; it is named here so that the help shows it.
+  const std::string help = std::string(key.help) + " [" + variable + "]";
+  if (key.is_switch()) {
+    return command.add_flag_callback(
+        flag, [flags, name] { flags->values.emplace_back(name, "true"); }, help);
+  }
+  return command
+      .add_option_function<std::string>(
+          flag, [flags, name](const std::string& text) { flags->values.emplace_back(name, text); },
+          help)
+      ->type_name(std::string(key.value_name))
+      ->default_str(key.show(defaults));
+}
+
 }  // namespace
 
 void AddServerCommand(CLI::App& app, Chosen& chosen) {
@@ -61,26 +84,10 @@ void AddServerCommand(CLI::App& app, Chosen& chosen) {
                    "take precedence")
       ->envname("CAIRN_CONFIG_FILE")
       ->type_name("FILE");
-  for (const server::ConfigKey& key : server::ConfigKeys()) {
-    const std::string name(key.name);
-    std::string flag = "--" + name;
-    std::string variable = "CAIRN_" + name;
-    for (char& letter : flag) letter = letter == '_' ? '-' : letter;
-    for (char& letter : variable) letter = static_cast<char>(std::toupper(letter));
-    // The environment is read by LoadConfig; it is named here so that the help shows it.
-    const std::string help = std::string(key.help) + " [" + variable + "]";
-    if (key.is_switch()) {
-      command->add_flag_callback(
-          flag, [flags, name] { flags->values.emplace_back(name, "true"); }, help);
-      continue;
+  for (const ConfigSection& section : ConfigSections()) {
+    for (const server::ConfigKey* key : section.keys) {
+      AddConfigFlag(*command, *key, defaults, flags)->group(std::string(section.title));
     }
-    command
-        ->add_option_function<std::string>(
-            flag,
-            [flags, name](const std::string& text) { flags->values.emplace_back(name, text); },
-            help)
-        ->type_name(std::string(key.value_name))
-        ->default_str(key.show(defaults));
   }
   command->footer(
       "Prints \"listening on HOST:PORT\" to stdout at startup. On SIGTERM or SIGINT, the node "
