@@ -45,6 +45,7 @@ absl::StatusOr<nlohmann::json> PermissionsJson(const http::Request& request,
                          {"actions", actions}};
   if (other == nullptr && name == nullptr) {
     json["may_create_topics"] = guard.MaySomewhere(request, operations::kCreateTopic);
+    json["may_list_acls"] = guard.May(request, operations::kListAcls);
   }
   return json;
 }

@@ -46,3 +46,5 @@ cairn_script_test(interop/balancing-in-the-console
 cairn_script_test(interop/tokens-of-an-oidc-provider
   COMMAND tests/interop/run oidc_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium LABELS interop TIMEOUT 600)
 set_tests_properties(interop/tokens-of-an-oidc-provider PROPERTIES PROCESSORS ${all_slots})
+cairn_script_test(interop/pages-and-tabs-in-the-console
+  COMMAND tests/interop/run console_tabs_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium LABELS interop TIMEOUT 300)

@@ -48,6 +48,11 @@ export async function openPage(url, options = {}) {
     await page.locator(".bar nav").getByRole("link", { name }).click();
     await page.locator(`[data-view="${name.toLowerCase()}"]`).waitFor();
   };
+  // Opens a tab of the topic's page.
+  page.tab = async (name) => {
+    await page.locator("#topic-tabs").getByRole("link", { name }).click();
+    await page.locator('#topic-tabs [aria-current="page"]', { hasText: name }).waitFor();
+  };
   page.text = (selector) => page.locator(selector).innerText();
   page.shot = (name) => page.screenshot({ path: join(kScreenshots, `${name}.png`), fullPage: true });
   // What a screen would have to be scrolled sideways for.

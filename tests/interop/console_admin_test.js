@@ -24,7 +24,8 @@ async function submit(opener, fields, verb) {
   const dialog = page.getByRole("dialog");
   for (const [name, value] of Object.entries(fields)) {
     const field = dialog.locator(`[name="${name}"]`);
-    await (await field.evaluate(({ tagName }) => tagName === "SELECT") ? field.selectOption(value) : field.fill(value));
+    if (name === "operation") await dialog.getByLabel(value, { exact: true }).check();
+    else await (await field.evaluate(({ tagName }) => tagName === "SELECT") ? field.selectOption(value) : field.fill(value));
   }
   const command = await dialog.locator("code").innerText();
   await page.shot(`admin-${command.split(" ").slice(1, 3).join("-")}`);

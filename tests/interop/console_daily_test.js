@@ -30,10 +30,10 @@ const shows = (locator, pattern) => until(pattern, async () => pattern.test(awai
 const region = (name, tab = page) => tab.getByRole("region", { name, exact: true });
 const audit = () => readFileSync(scratchPath("audit"), "utf8").split("\n").slice(0, -1).map((line) => JSON.parse(line));
 
-async function openTopic(name) {
+async function openTopic(name, tab = "Consumers") {
   await page.view("Topics");
   await page.locator("#topic-rows").getByRole("link", { name, exact: true }).click();
-  await button("Browse records").waitFor();
+  await page.tab(tab);
 }
 
 before(async () => {
@@ -65,12 +65,13 @@ after(() => node?.child.kill("SIGKILL"));
 test("a topic has a page with its consumers and its configuration", async () => {
   await shows(page.locator("#topic-rows > tr", { hasText: "orders" }).locator('[data-label="Consumer lag"]'), /^600$/);
   await openTopic("orders");
-  assert.match(page.url(), /#topic\/orders$/);
+  assert.match(page.url(), /#topic\/orders\/consumers$/);
   await page.reload();
   await shows(region("Consumer groups of the topic"), /billing 0 600 no consumers shipping 0 0 caught up/);
+  await page.tab("Settings");
   await shows(region("Configuration of the topic"), /Size limit per partition 10 GB topic/);
   await page.shot("topic-page");
-  await openTopic("prices");
+  await openTopic("prices", "Settings");
   await shows(region("Configuration of the topic"), /Cleanup policy compact topic.*delete.retention.ms 3600000/);
   await shows(page.locator("#topic-facts"), /Records ≤ 5/);
   await button("Edit…").click();
@@ -88,12 +89,11 @@ test("internal topics are hidden, and cannot be changed", async () => {
   assert.doesNotMatch(await page.text("#topic-rows"), /__groups/);
   await page.getByLabel("Internal topics").check();
   await openTopic("__groups");
-  assert.deepEqual(await page.locator("#topic-actions button").allInnerTexts(), ["Browse records"]);
+  assert.deepEqual(await page.locator("#topic-actions button").allInnerTexts(), []);
 });
 
 test("the newest records of all partitions come first", async () => {
-  await openTopic("orders");
-  await button("Browse records").click();
+  await openTopic("orders", "Records");
   await button("Load more").click();
   await page.getByText("100 records of orders, newest first").waitFor();
   assert.deepEqual(await values(), Array.from({ length: 100 }, (_, i) => `refund ${599 - i}`));
@@ -121,6 +121,7 @@ test("a link to a time shows the same records in every time zone", async () => {
 });
 
 test("the current value of a key is found", async () => {
+  await page.view("Records");
   await page.locator('[name="topic"]').fill("prices");
   await page.getByLabel("Match").selectOption("key");
   await page.locator('[name="text"]').fill("SKU-1");
@@ -153,7 +154,7 @@ test("a test record is produced to the partition of its key, and its header is s
 test("one record is skipped after a look at it", async () => {
   const committed = async () => JSON.parse(await cairn("group", "describe", "billing", "-o", "json")).partitions.map((row) => row.committed);
   await openTopic("orders");
-  await button("billing").click();
+  await page.getByRole("link", { name: "billing" }).click();
   await button("Skip…").nth(1).click();
   await page.getByRole("dialog").getByText(`Value: ${(await cairn("consume", "orders", "-p", "1", "-n", "1")).trim()}`).waitFor();
   await page.shot("skip");
@@ -180,11 +181,11 @@ test("a user sees only the topics, groups and buttons that they may use, and cau
   assert.equal(await viewer.locator("#new-topic").isVisible(), false);
   await viewer.shot("viewer");
   await viewer.getByRole("link", { name: "orders" }).click();
-  await button("Browse records", viewer).waitFor();
-  assert.deepEqual(await viewer.locator("#topic-actions button").allInnerTexts(), ["Browse records"]);
-  await button("billing", viewer).click();
+  await viewer.tab("Consumers");
+  assert.deepEqual(await viewer.locator("#topic-actions button").allInnerTexts(), []);
+  await viewer.getByRole("link", { name: "billing" }).click();
   await region("Offsets of billing", viewer).waitFor();
-  assert.deepEqual(await viewer.locator("#group-rows button:not(.sort):visible").allInnerTexts(), ["billing"]);
+  assert.deepEqual(await viewer.locator("main button:not(.sort):visible").allInnerTexts(), []);
   assert.deepEqual(viewer.faults, []);
   assert.equal(await viewer.evaluate(async () => (await fetch("/permissions.json?user=admin")).status), 403);
   const status = await viewer.evaluate(async () => (await fetch("/status.json?permitted=1")).json());
@@ -202,7 +203,7 @@ test("a group is deleted, and a topic emptied", async () => {
   await dialog.getByLabel("Name").fill("orders");
   await button("Delete records").click();
   await shows(page.locator("#topic-facts"), /Records 0 .*Consumer lag 0/);
-  await button("billing").click();
+  await page.getByRole("link", { name: "billing" }).click();
   await button("Delete group…").click();
   await dialog.getByLabel("Name").fill("billing");
   await button("Delete", dialog).click();

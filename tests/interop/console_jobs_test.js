@@ -140,11 +140,11 @@ test("see which group is behind, and whether it catches up", async (t) => {
   await job(t, async (click) => {
     await click(link("Overview"));
     await page.locator("#behind-groups li", { hasText: "billing" }).getByText("500 records to read").waitFor();
-    await click(button("billing"));
+    await click(page.getByRole("link", { name: "billing" }));
     await page.getByRole("region", { name: "Offsets of billing" }).getByText("invoices").first().waitFor();
   });
   // That takes several readings.
-  await page.locator("#group-rows").getByText("does not catch up").waitFor();
+  await page.locator("#group-facts").getByText("does not catch up").waitFor();
 });
 
 test("see what fills a disk, and keep less of it", (t) => job(t, async (click) => {
@@ -178,7 +178,7 @@ test("learn what to do about a line", (t) => job(t, async (click) => {
 }));
 
 test("links of earlier versions lead to the same places", async () => {
-  for (const [address, title] of [["/#members", "Members"], ["/#nodes", "Nodes"], ["/#overview", "Health"], ["/#groups", "Consumer groups"]]) {
+  for (const [address, title] of [["/#members", "Members"], ["/#nodes", "Nodes"], ["/#overview", "Health"], ["/#groups", "Consumer groups and queues"]]) {
     const old = await openPage(`http://${node.rpc}${address}`);
     await old.getByRole("heading", { name: title, exact: true }).waitFor();
     await old.context().close();

@@ -3,9 +3,10 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
+import { linesOf } from "./page/diff.js";
 import { toCsv, toJsonLines } from "./page/download.js";
-import { bytes, clock, indented, kSizeUnits, kTimeUnits, scaled, settingText, time } from "./page/format.js";
-import { progressOf } from "./page/groups.js";
+import { bytes, bytesLike, clock, indented, kSizeUnits, kTimeUnits, scaled, settingText, time } from "./page/format.js";
+import { groupsBehind, progressOf, takeGroups } from "./page/groups.js";
 import { ClusterMetrics, growth, parseMetrics, quantile, readingsOf, secondsUntilFull, summariesOf } from "./page/metrics.js";
 import { partitionForKey } from "./page/produce.js";
 import { blocksOf, sectionFor, sectionsOf } from "./page/runbook.js";
@@ -138,4 +139,24 @@ test("each line of what is amiss leads to its section of the runbook", () => {
   for (const [line, title] of Object.entries(cases)) assert.equal(sectionFor(sections, line).title, title, line);
   assert.deepEqual(blocksOf(["", "a", "b", "**Do:** c", "| d |", "| e |", "", "1. f", "   g", "2. h"]),
     [["a", "b"], ["**Do:** c"], ["| d |", "| e |"], ["1. f", "   g"], ["2. h"]]);
+});
+
+test("a group that keeps up is not listed as lagging", (context) => {
+  let ms = 0;
+  context.mock.method(performance, "now", () => ms);
+  for (; ms < 30_000; ms += 2_000) takeGroups(new Map([["busy", { lag: 500, read: 400, members: 1 }], ["stuck", { lag: 500, read: 0, members: 1 }]]), "");
+  assert.deepEqual(groupsBehind().map(({ name }) => name), ["stuck"]);
+});
+
+test("a short schema has a line for each field", () => {
+  assert.deepEqual(linesOf({ schema: '{"name":"A","fields":[{"name":"}"},{"type":["null","int"]}]}' }),
+    ["{", '  "name": "A",', '  "fields": [', '    {"name": "}"},', '    {"type": ["null", "int"]}', "  ]", "}"]);
+  const protobuf = (schema) => linesOf({ schema, schemaType: "PROTOBUF" });
+  assert.deepEqual(protobuf('import "a;b"; message A { int32 a = 1; message B {} } // c; d'), ['import "a;b";', "message A {", "  int32 a = 1;", "  message B {}", "}", "// c; d"]);
+  const formatted = ["message A {", "", "    int32 a = 1; // b; c", "}"];
+  assert.deepEqual(protobuf(formatted.join("\n")), formatted);
+});
+
+test("a quota keeps the kind of unit that it was set in", () => {
+  assert.deepEqual([500e9, 500 * 2 ** 30, 1.5e12].map((limit) => bytesLike(limit, limit)), ["500 GB", "500 GiB", "1.50 TB"]);
 });

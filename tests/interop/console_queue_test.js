@@ -22,12 +22,12 @@ test("a queue shows its backlog, its oldest job and why dead letters wait", asyn
     { topic: "mails", offset: 2, action: "ACCEPT" }, { topic: "mails", offset: 3, action: "REJECT" }, { topic: "mails", offset: 4, action: "RELEASE", delayMs: 3_600_000 }] });
 
   const page = await openPage(`http://${node.rpc}/#groups`);
-  await page.locator("#group-rows").getByRole("button", { name: "mailers" }).click();
+  await page.locator("#group-rows").getByRole("link", { name: "mailers" }).click();
   await page.getByText("Failed jobs wait: cannot write dead letters to failed-mails").waitFor();
   const backlog = page.getByRole("region", { name: "Backlog of mailers" });
   await backlog.getByText(/offset 0, .* old, delivery 1/).waitFor();
   assert.match(await backlog.innerText(), /mails\s+0\s+9\s+5\s+2\s+1\s+1\s+0\s[^]*<b>mailer-1<\/b>/);
-  assert.doesNotMatch(await page.locator("#group-rows").innerText(), /no consumers|Skip/);
+  assert.doesNotMatch(await page.locator("#group-body").innerText(), /no consumers|Skip/);
   await page.shot("queue");
   await page.goto(`http://${node.rpc}/`);
   await page.getByText("queue mailers cannot write dead letters").waitFor();

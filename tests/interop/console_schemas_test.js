@@ -52,7 +52,7 @@ test("a subject shows what each version has changed", async () => {
 });
 
 test("the name of a subject stays text, also in its link", async () => {
-  await page.getByRole("link", { name: "Schemas" }).click();
+  await page.view("Schemas");
   await page.locator("#subject-filter").fill("IMG");
   await page.getByRole("link", { name: "orders-value" }).waitFor({ state: "detached" });
   await page.getByRole("link", { name: kOddSubject }).click();
@@ -94,7 +94,7 @@ test("a schema is checked before it is registered, at the level of its subject",
   await dialog().getByText("Compatible.", { exact: true }).waitFor();
   await press("Register");
   await page.getByText("from version 1 to 2").waitFor();
-  await page.getByRole("link", { name: "Schemas" }).click();
+  await page.view("Schemas");
   await press("Default compatibility…");
   await dialog().locator("[name=level]").selectOption("FULL");
   await press("Set");

@@ -33,8 +33,9 @@ test("the overview of a busy cluster", async () => {
   }
   await until("a settled cluster", async () => (await first.ask("cluster", "why"))?.waits.length === 0, first.lines);
 
-  const page = await openPage(`http://${first.rpc}/`, { viewport: { width: 1280, height: 680 } });
+  const page = await openPage(`http://${first.rpc}/`, { viewport: { width: 1280, height: 590 } });
   await page.waitForTimeout(kChartMs);
+  await page.locator("#behind").waitFor({ state: "hidden" }); // all groups keep up
   await page.screenshot({ path: join(kScreenshots, "console.png") });
   assert.deepEqual(page.faults, []);
 });

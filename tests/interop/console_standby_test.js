@@ -26,9 +26,9 @@ test("a mirror topic shows its lag, and offers no way to produce", async () => {
   await page.getByRole("link", { name: "orders" }).click();
   await page.getByText(`read-only mirror of ${east.rpc}. Its lag was 0 offsets`).waitFor();
   await page.screenshot({ path: `${kScreenshots}/standby-topic.png` });
-  assert.deepEqual(await page.locator("#topic-actions button").allTextContents(), ["Browse records", "Edit…", "Delete…"]);
+  assert.deepEqual(await page.locator("#topic-actions button").allTextContents(), ["Edit…", "Delete…"]);
   const asked = page.waitForResponse(/ListMirrors/);
-  await page.getByRole("button", { name: "Browse records" }).click();
+  await page.goto(`http://${west.rpc}/?topic=orders#records`);
   await (await asked).finished();
   assert.ok(await page.locator("#produce").isHidden());
 });

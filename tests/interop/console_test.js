@@ -120,32 +120,33 @@ test("groups are shown from every node, with members, what they read and what is
   for (const node of nodes) {
     const tab = await openPage(`http://${node.rpc}/#groups`);
     const what = node.rpc === coordinator ? "the coordinator" : "another node";
-    const row = tab.locator("#group-rows > tr:not(.detail)", { hasText: "billing" });
+    const row = tab.locator("#group-rows > tr", { hasText: "billing" });
     await until(`the list of ${what}`, async () => /billing\s+1\s+2\s+\S+\s+10\s+[^]*Stable/.test(await row.innerText()), tab.faults);
-    await tab.getByRole("button", { name: "billing" }).click();
+    await tab.getByRole("link", { name: "billing" }).click();
     const members = tab.getByRole("region", { name: "Members of billing" });
     await until(`members by ${what}`, async () => /invoices\s+\/127\.0\.0\.1\s+orders 0–1/.test(await members.innerText()), tab.faults);
     const partitions = tab.getByRole("region", { name: "Offsets of billing" });
     await until(`partitions by ${what}`, async () =>
       /orders\s+0\s+–\s+\d+\s+0\s+invoices\s+orders\s+1\s+30\s+40\s+10\s+invoices/.test(await partitions.innerText()), tab.faults);
-    const lag = tab.locator("#group-rows .chart", { hasText: "Lag" });
+    const lag = tab.locator("#group-body .chart", { hasText: "Lag" });
     await until(`lag over time by ${what}`, async () => /^Lag: now 10 records;/.test(await lag.locator("svg").getAttribute("aria-label")), tab.faults);
     assert.deepEqual(tab.faults.filter(isFault), []);
     await tab.context().close();
   }
 
   await page.view("Groups");
-  await page.getByRole("button", { name: kHostile }).click();
+  await page.getByRole("link", { name: kHostile }).click();
   const members = page.getByRole("region", { name: `Members of ${kHostile}` });
   await until("names are text", async () => (await members.innerText()).includes(kHostile), page.faults);
-  assert.equal(await page.locator("#groups img, #groups script").count(), 0);
+  assert.equal(await page.locator("main img, main script").count(), 0);
   assert.equal(await page.evaluate(() => window.hacked), undefined);
+  await page.view("Groups");
   await page.locator("#group-name").fill("BILL");
   await until("only what has it in its name", async () => (await page.locator("#group-rows > tr").count()) === 1, page.faults);
   await page.locator("#group-name").fill("nobody's");
   await page.getByRole("button", { name: "Find" }).click();
   await at("there is no such consumer group");
-  await page.getByRole("button", { name: "nobody's" }).click();
+  await page.view("Groups");
   await page.locator("#group-name").fill("");
 });
 
@@ -184,8 +185,8 @@ test("topics are made, changed and deleted, and groups set back, with the comman
 
   await until("a group without members", () => nodes[0].ask("group", "reset", "idle", "--topic", "orders:1", "--to", "30"), nodes[0].lines);
   await page.view("Groups");
-  await page.locator("#group-rows").getByRole("button", { name: "idle" }).click();
-  await page.locator(".detail", { has: page.getByRole("region", { name: "Offsets of idle" }) }).getByRole("button", { name: "Reset offsets…" }).click();
+  await page.locator("#group-rows").getByRole("link", { name: "idle" }).click();
+  await page.getByRole("button", { name: "Reset offsets…" }).click();
   assert.equal(await dialog.locator("code").innerText(), "cairn group reset idle --topic orders --to earliest");
   await dialog.getByText("Partition 1 will resume at offset 0.").waitFor();
   await dialog.getByRole("button", { name: "Reset", exact: true }).click();
@@ -363,10 +364,11 @@ test("it fits a phone, in light and in dark", async () => {
     await phone.getByRole("link", { name: "orders" }).waitFor();
     await fits("topics");
     await phone.getByRole("link", { name: "orders" }).click();
+    await phone.tab("Consumers");
     await phone.getByRole("region", { name: "Consumer groups of the topic" }).waitFor();
     await fits("topic");
     await phone.view("Groups");
-    await phone.getByRole("button", { name: "billing" }).click();
+    await phone.getByRole("link", { name: "billing" }).click();
     await phone.getByRole("region", { name: "Members of billing" }).waitFor();
     await fits("groups");
     await phone.view("Records");

@@ -20,10 +20,10 @@ export async function ask(path, parameters, signal) {
   throw Object.assign(new Error(answer.error), { code: answer.code, reason: answer.reason, details: answer.details ?? {} });
 }
 
-/** Calls an RPC, such as "cairn.v1.Admin/ListUsers". No other website can send this content type. @param {string} method */
-export async function call(method, request) {
+/** Calls an RPC, such as "cairn.v1.Admin/ListUsers". No other website can send this content type. @param {string} method @param {AbortSignal} [signal] */
+export async function call(method, request, signal) {
   const response = await fetchAsUser(`/${method}`, { method: "POST", headers: { "Content-Type": "application/json", "Connect-Protocol-Version": "1" },
-    body: JSON.stringify(request) });
+    body: JSON.stringify(request), signal });
   const answer = await response.json();
   if (!response.ok) throw new Error(answer.message ?? `the node returned ${response.status}`);
   return answer;

@@ -11,6 +11,12 @@ export const input = (name, attributes = {}) => el("input", { name, spellcheck: 
 export const select = (name, options, chosen, attributes = {}) => el("select", { name, ...attributes },
   ...options.map(([value, label]) => el("option", { value, selected: value === chosen }, label)));
 
+const kDestructive = /^(Abort|Delete|Empty|Purge|Remove|Reset|Skip)\b/;
+
+/** A button that opens a dialog. Its verb decides whether it looks destructive. @param {string} label @param {() => void} onclick */
+export const actionButton = (label, onclick, size = "small") =>
+  el("button", { type: "button", class: `${size}${kDestructive.test(label) ? " destructive" : ""}`, onclick }, label);
+
 /**
  * @typedef {Record<string, any>} Values
  * @typedef {{label: string, input: HTMLElement, beside?: HTMLElement, hint?: string}} Field
@@ -33,12 +39,16 @@ export function openDialog({ title, text, fields = [], verb, danger, command, pr
   const shown = el("code");
   const submit = el("button", { type: "submit", class: danger && "danger" }, verb);
   const form = el("form", { method: "dialog", autocomplete: "off" }, el("h2", { class: "name" }, title), text && el("p", {}, text),
-    ...fields.map((field) => el("div", { class: "field" }, el("label", {}, field.label, field.input), field.beside,
+    ...fields.map((field) => el("div", { class: "field" },
+      field.input instanceof HTMLFieldSetElement ? field.input : el("label", {}, field.label, field.input), field.beside,
       field.hint && el("span", { class: "note" }, field.hint))),
     effect, el("p", { class: "note" }, "Equivalent command: ", shown), error,
     el("div", { class: "controls" }, submit, el("button", { type: "button", onclick: () => dialog.close() }, "Cancel")));
   const dialog = el("dialog", { "aria-label": title, onclose: () => dialog.remove() }, form);
-  const values = () => Object.fromEntries(new FormData(form));
+  const values = () => {
+    const data = new FormData(form);
+    return Object.fromEntries([...data.keys()].map((name) => [name, data.getAll(name).join()]));
+  };
   let edits = 0;
   let shownFor;
   const show = async () => {

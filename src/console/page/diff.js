@@ -3,6 +3,33 @@
 const kMostCells = 4_000_000; // of the comparison's table; a larger change is shown as one replacement
 const kShortLine = 100;
 
+const kProtobufToken = /\/\/.*|\/\*[^]*?\*\/|"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|\{\s*\}|\w+|[^]/g;
+
+/** Gives each statement a line, and keeps the layout of a file that already does. @param {string} schema */
+function protobufLines(schema) {
+  const tokens = schema.trimEnd().match(kProtobufToken) ?? [];
+  const code = tokens.filter((token) => !/^["'/]/.test(token)).join("");
+  if (!/;[ \t]*[\w}]/.test(code)) return schema.trimEnd().split("\n");
+  const lines = [];
+  let line = "";
+  let depth = 0;
+  const endLine = () => {
+    if (line.trim() !== "") lines.push("  ".repeat(Math.max(0, depth)) + line.trim());
+    line = "";
+  };
+  for (const token of tokens) {
+    if (token === "}") {
+      endLine();
+      depth--;
+    }
+    line += token;
+    if (/^[;{}\n]/.test(token)) endLine();
+    if (token === "{") depth++;
+  }
+  endLine();
+  return lines.flatMap((text) => text.split("\n"));
+}
+
 /**
  * Breaks JSON into lines. It works on the text, because JSON.parse would round large numbers.
  * @param {{schema: string, schemaType?: string, references?: Record<string, any>[]}} version
@@ -10,14 +37,16 @@ const kShortLine = 100;
  */
 export function linesOf({ schema, schemaType, references = [] }) {
   const imports = references.map(({ name, subject, version }) => `// reference ${name}: ${subject}, version ${version}`);
-  if (schemaType === "PROTOBUF") return [...imports, ...schema.trimEnd().split("\n")];
+  if (schemaType === "PROTOBUF") return [...imports, ...protobufLines(schema)];
   /** @type {string[][]} */
   const open = [[""]]; // the lines of each open object or array
   for (const token of schema.match(/"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s"{}[\],:]+/g) ?? []) {
     const closed = "}]".includes(token) && open.length > 1 ? open.pop() : undefined;
     const lines = open.at(-1);
     const joined = closed?.join(" ") ?? "";
-    if (joined.length > kShortLine) {
+    // The outermost value and each list of fields get lines even if they are short, so that a difference marks one field.
+    const hasObjects = closed?.some((line) => /},?$/.test(line));
+    if (joined.length > kShortLine || (joined !== "" && open.length === 1) || hasObjects) {
       for (const line of closed) lines.push(`  ${line}`);
       lines.push(token);
     } else {

@@ -46,6 +46,11 @@ export function scaledTime(seconds) {
 const joined = ([number, unit]) => (number === kNothing || unit === "" ? number : `${number} ${unit}`);
 export const short = (number) => scaled(number).join("");
 export const bytes = (number) => (number == null ? kNothing : joined(scaledBytes(number)));
+/** Bytes in the kind of unit, decimal or binary, that `limit` was probably written in. @param {number} number @param {number} limit */
+export function bytesLike(number, limit) {
+  const powerOf = (base) => [1, 2, 3, 4, 5].filter((power) => limit % base ** power === 0).length;
+  return powerOf(1000) > powerOf(1024) ? joined(scaled(number, "B")) : bytes(number);
+}
 export const time = (seconds) => joined(scaledTime(seconds));
 
 // A time that something takes, in one unit.

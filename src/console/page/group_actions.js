@@ -27,7 +27,7 @@ export function resetGroup(group, topics, onDone) {
     ...({ time: { timestampMs: String(ms(values)) }, offset: { offset: values.offset } }[values.to] ?? { [values.to]: true }),
   });
   openDialog({
-    title: `Reset offsets of ${group}`, text: kStopFirst, verb: "Reset", onDone,
+    title: `Reset offsets of ${group}`, text: kStopFirst, verb: "Reset", danger: true, onDone,
     fields: [{ label: "Topic", input: select("topic", topics.map((topic) => [topic, topic])) }, { label: "Partition", input: partition },
       { label: "Resume from", input: where, beside: el("span", {}, time, offset) }],
     command: (values) => `cairn group reset ${quoted(group)} --topic ${quoted(values.topic)}${values.partition === "" ? "" : `:${values.partition}`} --to ${

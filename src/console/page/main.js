@@ -4,15 +4,16 @@ import { loadBalance, setUpBalance } from "./balance.js";
 import { makeCharts } from "./charts.js";
 import { byId, chosenValue, setText } from "./dom.js";
 import { clock, plural, scaled, scaledBytes, scaledTime } from "./format.js";
-import { listedGroups, loadOpenGroups, loadPermittedGroups, setUpGroups, showGroups, takeGroups } from "./groups.js";
+import { loadGroup, setUpGroupPage, showGroupPage } from "./group_page.js";
+import { listedGroups, loadPermittedGroups, setUpGroups, showGroups, takeGroups } from "./groups.js";
 import { fetchAsUser, logIn } from "./login.js";
 import { ClusterMetrics, kMetricsOfColumn, metricsQuery, readingsOf, secondsUntilFull, summariesOf } from "./metrics.js";
 import { showAlerts, showIdentity, showMembers, showNodes } from "./overview.js";
-import { setUpRecords } from "./records.js";
+import { placeRecords, setUpRecords } from "./records.js";
 import { loadSession, may, session } from "./session.js";
 import { largestTopics, setUpSummary, showSummary } from "./summary.js";
 import { loadTenants, setUpTenants } from "./tenants.js";
-import { loadTopic, setUpTopicPage, showTopicPage } from "./topic_page.js";
+import { loadTopic, resetTopicTab, setUpTopicPage, showTopicPage } from "./topic_page.js";
 import { metricsForOrder, setUpTopics, showTopics, topicQuery } from "./topics.js";
 import { loadSchemas, setUpSchemas } from "./schemas.js";
 import { loadTransactions, setUpTransactions } from "./transactions.js";
@@ -61,6 +62,7 @@ function showBanner(text) {
 
 function show() {
   showGroups();
+  showGroupPage();
   if (currentView() === "topic") showTopicPage(metrics.partitions(), listedGroups());
   if (status === undefined) return;
   showIdentity(status);
@@ -76,6 +78,7 @@ function show() {
 function showSession() {
   byId("user-line").hidden = session.user === null;
   setText(byId("user"), session.user ?? "");
+  byId("user").title = byId("user").textContent;
   byId("users-link").hidden = !may("cluster");
   document.body.classList.toggle("restricted", !may("describe"));
   const needs = { overview: "describe", nodes: "describe", users: "cluster" }[currentView()];
@@ -212,8 +215,8 @@ async function pollHistory() {
 
 async function pollGroups() {
   if (status === undefined) return kSoonMs;
-  const lists = !may("describe") && ["groups", "topics", "topic"].includes(currentView());
-  await Promise.all([currentView() === "groups" && loadOpenGroups(inTime()), lists && loadPermittedGroups(inTime())]);
+  const lists = !may("describe") && ["groups", "group", "topics", "topic"].includes(currentView());
+  await Promise.all([currentView() === "group" && loadGroup(viewArgument(), inTime()), lists && loadPermittedGroups(inTime())]);
   show();
   return kEveryMs;
 }
@@ -255,7 +258,9 @@ async function reload() {
 }
 
 async function onViewChange() {
+  resetTopicTab();
   show();
+  placeRecords();
   loadSchemas();
   await reload();
   if (currentView() === "users") {
@@ -270,13 +275,8 @@ async function onViewChange() {
 await logIn();
 setUpTopics(reload);
 setUpTopicPage(pollStatus);
-setUpGroups({
-  onFilter: showGroups,
-  onOpen: () => {
-    showGroups();
-    pollGroups();
-  },
-});
+setUpGroups(showGroups);
+setUpGroupPage(pollGroups);
 setUpUsers();
 setUpTenants();
 setUpBalance();

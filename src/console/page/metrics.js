@@ -242,13 +242,14 @@ export class ClusterMetrics {
       const accepted = (metrics) => new Map((metrics?.get(kOutcomes) ?? []).filter(({ labels }) => labels.outcome === "accepted").map(({ labels, value }) => [labels.group, value]));
       const acceptedBefore = accepted(node.before?.metrics);
       for (const [name, value] of accepted(node.now.metrics)) {
+        at(name).queue = true;
         at(name).read = acceptedBefore.has(name) && node.seconds > 0 ? Math.max(0, value - acceptedBefore.get(name)) / node.seconds : null;
       }
       for (const { labels, value } of series(kGroupLag)) {
         at(labels.group).lags.set(partitionKey(labels), { topic: labels.topic, lag: Number.isNaN(value) ? null : value, partitions: Number(labels.partitions ?? 1) });
       }
       // While one coordinator takes over from another, both may list a group.
-      for (const [name, { lags, read, members, state }] of own) result.set(name, { members, state: kGroupStates[state], read, ...sumLags([...lags.values()]) });
+      for (const [name, { lags, read, members, state, queue }] of own) result.set(name, { members, state: kGroupStates[state], read, ...(queue && { queue }), ...sumLags([...lags.values()]) });
     }
     return result;
   }

@@ -3,6 +3,7 @@ import { announce, byId, el, reconcile, setAttribute, setText } from "./dom.js";
 import { bytes, count, kNothing, plural, short, span, time } from "./format.js";
 import { helpAbout } from "./runbook.js";
 import { makeSortable, sortedBy } from "./sorting.js";
+import { viewArgument } from "./views.js";
 
 const nodeText = (status, id) => {
   const node = status.nodes.find((one) => one.id === id);
@@ -16,7 +17,8 @@ export function showIdentity(status) {
   if (status.nodes !== undefined) setText(byId("controller"), status.controller === null ? "none" : nodeText(status, status.controller));
   byId("quorum").hidden = status.controller_error === undefined;
   if (status.controller_error !== undefined) setText(byId("quorum"), Object.values(quorumAlert(status)).join(" "));
-  document.title = `${status.node.name} · cairn`;
+  for (const id of ["own-node", "controller"]) setAttribute(byId(id), "title", byId(id).textContent);
+  document.title = [viewArgument(), status.node.name, "cairn"].filter(Boolean).join(" · ");
 }
 
 // ---- what is amiss ----

@@ -1,9 +1,9 @@
 // Where somebody looks, in the address bar: a reload and a link show the same.
-import { currentView } from "./views.js";
+import { currentView, showsRecords, viewArgument } from "./views.js";
 
 const kNames = ["topic", "partition", "offset", "text", "field", "key", "order", "since", "until"];
 
-const queryOf = (place) => new URLSearchParams(kNames.filter((name) => place[name] !== undefined && place[name] !== "")
+export const queryOf = (place) => new URLSearchParams(kNames.filter((name) => place[name] !== undefined && place[name] !== "")
   .map((name) => [name, String(place[name])]));
 
 export const linkTo = (place, origin = location.origin) => `${origin}/?${queryOf(place)}#records`;
@@ -11,6 +11,7 @@ export const linkTo = (place, origin = location.origin) => `${origin}/?${queryOf
 export function keepPlace(place) {
   // An answer may come when somebody has gone on to another view.
   if (currentView() === "records") history.replaceState(null, "", linkTo(place));
+  else if (showsRecords() && viewArgument() === place.topic) history.replaceState(null, "", `/?${queryOf(place)}${location.hash}`);
 }
 
 export function placeOfLink() {

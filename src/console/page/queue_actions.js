@@ -1,7 +1,6 @@
-// Creates, pauses, resumes, purges and redrives queues.
+// Creates, pauses, resumes, purges, redrives and deletes queues.
 import { call } from "./ask.js";
 import { input, openDialog, quoted } from "./dialog.js";
-import { el, setText } from "./dom.js";
 import { plural } from "./format.js";
 import { confirmByName } from "./manage.js";
 
@@ -34,6 +33,22 @@ const purgeQueue = (group, onDone) => confirmByName(group, {
   apply: () => call("cairn.v1.Queues/Purge", { group }).then(({ jobs }) => `Purged ${plural(Number(jobs), "job")}.`),
 });
 
+/** @param {string} group @param {() => void} onDone */
+export const deleteQueue = (group, onDone) => confirmByName(group, {
+  title: `Delete ${group}`, text: "This deletes the queue and its settings, and keeps all topics. Stop its workers first.", verb: "Delete", onDone,
+  command: () => `cairn queue delete ${quoted(group)}`,
+  apply: async () => {
+    const { settings = {} } = await call("cairn.v1.Groups/DescribeGroup", { group });
+    await call("cairn.v1.Groups/DeleteGroup", { group });
+    const useDefault = Object.keys(settings);
+    if (useDefault.length > 0) {
+      await call("cairn.v1.Groups/AlterGroupSettings", { group, useDefault })
+        .catch((error) => Promise.reject(new Error(`The queue is deleted, but its settings remain: ${error.message}`)));
+    }
+    return `Deleted ${group}.`;
+  },
+});
+
 /** Returns the counts and the first jobs. The cursor remains if a dry run has stopped early. */
 async function redrive(request) {
   const result = { count: 0, skipped: 0, first: [], cursor: {} };
@@ -58,17 +73,9 @@ const redriveQueue = (group, onDone) => openDialog({
   apply: ({ reason }) => redrive({ group, reason }).then(({ count, skipped }) => `Redrove ${plural(count, "job")}.${skippedText(skipped)}`),
 });
 
-/** The buttons in the details of a group. `update` takes the `queue` of /groups.json. @param {string} group */
-export function makeQueueButtons(group, onDone) {
-  let paused = false;
-  const button = (label, onclick) => el("button", { type: "button", class: "small", hidden: true, onclick }, label);
-  const pause = button("", () => pauseQueue(group, paused, onDone));
-  const others = [button("Redrive…", () => redriveQueue(group, onDone)), button("Purge…", () => purgeQueue(group, onDone))];
-  const update = (queue, mayDo) => {
-    paused = queue?.paused ?? false;
-    setText(pause, paused ? "Resume…" : "Pause…");
-    pause.hidden = !queue || !mayDo("alter");
-    for (const one of others) one.hidden = !queue || !mayDo("consume");
-  };
-  return { elements: [pause, ...others], update };
-}
+/** The buttons on the page of a queue, with the permission that each needs. @param {string} group @param {boolean} paused @param {() => void} onDone */
+export const queueButtons = (group, paused, onDone) => [
+  { label: paused ? "Resume…" : "Pause…", needs: "alter", act: () => pauseQueue(group, paused, onDone) },
+  { label: "Redrive…", needs: "consume", act: () => redriveQueue(group, onDone) },
+  { label: "Purge…", needs: "consume", act: () => purgeQueue(group, onDone) },
+];

@@ -1,4 +1,4 @@
-// The backlog of a queue in each partition, for the details of its group.
+// The backlog of a queue in each partition, for its page.
 import { el } from "./dom.js";
 import { count, kNothing, span } from "./format.js";
 import { partitionKey } from "./metrics.js";

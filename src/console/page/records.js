@@ -4,11 +4,11 @@ import { ask, askAnew, call } from "./ask.js";
 import { buttonById, byId, confirmAction, el, formById, inputById, setAttribute, setText } from "./dom.js";
 import { download } from "./download.js";
 import { count, moment, plural } from "./format.js";
-import { keepPlace, linkTo, placeOfLink } from "./place.js";
+import { keepPlace, linkTo, placeOfLink, queryOf } from "./place.js";
 import { produceRecord } from "./produce.js";
 import { appendRecords, clearRecords, openFirst, prependRecords, redrawRecords, shownRecords } from "./record_rows.js";
 import { actionsOn } from "./session.js";
-import { currentView, goTo } from "./views.js";
+import { currentView, goTo, showsRecords, viewArgument } from "./views.js";
 
 const kPage = 50; // records
 const kMostPerRequest = 500;
@@ -259,10 +259,43 @@ async function offerTopics() {
 
 /** Shows the newest records of a topic, or of one partition. @param {string} topic @param {number} [partition] */
 export function browseRecords(topic, partition) {
-  fillForm({ topic, partition: String(partition ?? "") });
-  goTo("records");
+  const place = { topic, partition: String(partition ?? "") };
+  if (showsRecords()) {
+    fillForm(place);
+    runSearch();
+  } else {
+    goTo(`topic/${topic}/records`, { query: `?${queryOf(place)}` });
+  }
   fields.text.focus({ preventScroll: true });
-  runSearch();
+}
+
+/** Shows the record that the user has just produced. */
+export function showProduced() {
+  if (search !== undefined && byId("follow").getAttribute("aria-pressed") !== "true") browseRecords(search.place.topic);
+}
+
+/** Moves the browser to the view "Records" or to a topic's tab, and runs the search that the URL names. Call it when the view changes. */
+export async function placeRecords() {
+  const topic = currentView() === "topic" && showsRecords() ? viewArgument() : undefined;
+  const parent = byId(topic === undefined ? "records-view" : "topic-records");
+  if (!parent.contains(byId("records"))) parent.append(byId("records"));
+  byId("topic-label").hidden = byId("records-title").hidden = topic !== undefined;
+  if (!showsRecords()) return;
+  const link = placeOfLink();
+  if (topic === undefined) {
+    if (link.topic !== undefined) {
+      fillForm(link);
+      runSearch();
+    } else if (search !== undefined) {
+      keepPlace(search.place);
+    }
+    return;
+  }
+  const signal = askAnew();
+  clearRecords({ needle: "", onError: showError });
+  setText(byId("records-range"), "");
+  fillForm([link, search?.place].find((place) => place?.topic === topic) ?? { topic });
+  if ((await actionsOn(topic)).includes("consume") && !signal.aborted) runSearch();
 }
 
 export function setUpRecords() {
@@ -278,13 +311,7 @@ export function setUpRecords() {
   for (const when of ["focus", "input"]) fields.topic.addEventListener(when, offerTopics);
   byId("find-more").addEventListener("click", () => (running ? askAnew() : loadMore()));
   byId("follow").addEventListener("click", () => (byId("follow").getAttribute("aria-pressed") === "true" ? stopFollowing() : follow()));
-  byId("produce").addEventListener("click", () => produceRecord(search.place.topic, () => {
-    if (byId("follow").getAttribute("aria-pressed") !== "true") browseRecords(search.place.topic);
-  }));
+  byId("produce").addEventListener("click", () => produceRecord(search.place.topic, showProduced));
   byId("download").addEventListener("click", save);
   for (const choice of document.querySelectorAll('input[name="view"]')) choice.addEventListener("change", redrawRecords);
-  const link = placeOfLink();
-  if (link.topic === undefined) return;
-  fillForm(link);
-  if (currentView() === "records") runSearch();
 }

@@ -8,8 +8,8 @@ const kOtherwise = "While the cluster changes"; // lines with words that no sect
 export function sectionsOf(markdown) {
   return markdown.split(/^## /m).slice(1).map((part) => {
     const [title, ...lines] = part.trimEnd().split("\n");
-    const told = lines.find((line) => line.startsWith("**Messages:**")) ?? "";
-    return { title, words: [...told.matchAll(/`([^`]+)`/g)].map(([, word]) => word), lines: lines.filter((line) => line !== told) };
+    const messages = lines.find((line) => /^(\* )?\*\*Messages:\*\*/.test(line)) ?? "";
+    return { title, words: [...messages.matchAll(/`([^`]+)`/g)].map(([, word]) => word), lines: lines.filter((line) => line !== messages) };
   });
 }
 
@@ -49,7 +49,7 @@ export function blocksOf(lines) {
   const blocks = [];
   let within = false;
   for (const line of lines) {
-    const begins = !within || /^(\*\*\w|\d+\. )/.test(line) || line.startsWith("|") !== blocks.at(-1)[0].startsWith("|");
+    const begins = !within || /^(\* |\*\*\w|\d+\. )/.test(line) || line.startsWith("|") !== blocks.at(-1)[0].startsWith("|");
     within = line !== "";
     if (!within) continue;
     if (begins) blocks.push([line]);
@@ -58,8 +58,20 @@ export function blocksOf(lines) {
   return blocks;
 }
 
-const render = (lines, follow) => blocksOf(lines).map((block) => (block[0].startsWith("|") ? table(block, follow)
-  : el("p", {}, ...inline(block.map((line) => line.trim()).join(" "), follow))));
+/** @param {string[]} lines @param {(anchor: string) => void} follow */
+function render(lines, follow) {
+  const elements = [];
+  for (const block of blocksOf(lines)) {
+    const text = block.map((line) => line.trim()).join(" ");
+    if (text.startsWith("* ")) {
+      if (elements.at(-1)?.tagName !== "UL") elements.push(el("ul"));
+      elements.at(-1).append(el("li", {}, ...inline(text.slice(2), follow)));
+    } else {
+      elements.push(text.startsWith("|") ? table(block, follow) : el("p", {}, ...inline(text, follow)));
+    }
+  }
+  return elements;
+}
 
 // ---- in the page ----
 

@@ -1,4 +1,4 @@
-// Registers a schema, and sets a compatibility level.
+// Registers or deletes a schema, and sets a compatibility level.
 import { askRegistry } from "./ask.js";
 import { input, openDialog, quoted, select } from "./dialog.js";
 import { el } from "./dom.js";
@@ -52,6 +52,15 @@ export function registerSchema(base, onDone) {
     },
   });
 }
+
+/** @param {{subject: string, version: number}} shown @param {() => void} onDone */
+export const deleteSchema = ({ subject, version }, onDone) => openDialog({
+  title: `Delete from ${subject}`, text: "This is a soft deletion: existing records stay readable.", verb: "Delete", danger: true, onDone,
+  fields: [{ label: "Versions", input: select("which", [[String(version), `Version ${version}`], ["", "All versions"]]) }],
+  command: ({ which }) => `cairn schema delete ${quoted(subject)} ${which}`.trim(),
+  apply: ({ which }) => askRegistry("DELETE", `/subjects/${encodeURIComponent(subject)}${which && `/versions/${which}`}`)
+    .then(() => `Deleted ${which ? `version ${which}` : "all versions"} of ${subject}.`),
+});
 
 /** @param {?string} subject null: the default of all subjects @param {() => void} onDone */
 export async function setLevel(subject, onDone) {

@@ -4,12 +4,11 @@ import { difference, linesOf } from "./diff.js";
 import { byId, el, inputById, setText } from "./dom.js";
 import { count } from "./format.js";
 import { kPageSize, makePager } from "./pager.js";
-import { kTypes, registerSchema, setLevel } from "./schema_actions.js";
+import { deleteSchema, kTypes, registerSchema, setLevel } from "./schema_actions.js";
+import { schemaLines } from "./schema_text.js";
 import { actionsOn } from "./session.js";
 import { makeTable, showTiles } from "./tables.js";
 import { currentView, viewArgument } from "./views.js";
-
-const kMostLines = 20_000;
 
 /** @type {ReturnType<typeof makeTable>} */
 let table;
@@ -45,25 +44,22 @@ const showSubjects = () => load("schemas-note", async (get) => {
     : `There are no schemas that you may see. Applications register them with schema.registry.url=${location.origin}`);
 });
 
-const subjectOfView = () => decodeURIComponent(viewArgument());
-
 const showVersion = () => load("subject-note", async (get) => {
-  const name = encodeURIComponent(subjectOfView());
+  const name = encodeURIComponent(viewArgument());
   const [number, base] = ["subject-version", "subject-base"].map((id) => inputById(id).value);
   const [shown, other, config] = await Promise.all([get(`/subjects/${name}/versions/${number}?deleted=true`),
     base && get(`/subjects/${name}/versions/${base}?deleted=true`), get(`/config/${name}?defaultToGlobal=true`)]);
   showTiles(byId("subject-tiles"), { Type: kTypes[shown.schemaType], ID: String(shown.id),
     Compatibility: config.compatibilityLevel.replace("_", " "), State: shown.deleted ? "Deleted" : "Active" });
   const lines = difference(linesOf(other || shown), linesOf(shown));
-  byId("subject-text").replaceChildren(...lines.slice(0, kMostLines)
-    .map(({ sign, text }) => el(sign === "+" ? "ins" : sign === "-" ? "del" : "span", {}, text)));
+  byId("subject-text").replaceChildren(...schemaLines(lines));
   const [added, removed] = ["+", "-"].map((kind) => count(lines.filter(({ sign }) => sign === kind).length));
-  setText(byId("subject-note"), (other ? `Lines from version ${base} to ${number}: ${added} added, ${removed} removed. ` : "") +
-    (lines.length > kMostLines ? `Only ${count(kMostLines)} lines are shown; \`cairn schema get\` prints all.` : ""));
+  setText(byId("subject-note"), other ? `Lines from version ${base} to ${number}: ${added} added, ${removed} removed.` : "");
   current = shown;
   const actions = await actionsOn(shown.subject.replace(/(.)-(key|value)$/, "$1"));
   byId("subject-register").hidden = !actions.includes("produce");
   byId("subject-level").hidden = !actions.includes("alter");
+  byId("subject-delete").hidden = shown.deleted || !actions.includes("delete");
   byId("subject-body").hidden = false;
 });
 
@@ -86,8 +82,8 @@ export async function loadSchemas() {
     byId("subject-body").hidden = true;
     setText(byId("subject-note"), "");
     await load("subject-note", async (get) => {
-      setText(byId("subject-title"), subjectOfView());
-      const path = `/subjects/${encodeURIComponent(subjectOfView())}/versions`;
+      setText(byId("subject-title"), viewArgument());
+      const path = `/subjects/${encodeURIComponent(viewArgument())}/versions`;
       const [all, deleted] = await Promise.all([get(`${path}?deleted=true`), get(`${path}?deletedOnly=true`)]);
       all.reverse();
       const options = () => all.map((value) => el("option", { value }, deleted.includes(value) ? `${value} (deleted)` : String(value)));
@@ -123,6 +119,7 @@ export function setUpSchemas() {
   byId("schemas-register").addEventListener("click", () => registerSchema({}, open));
   byId("subject-register").addEventListener("click", () =>
     registerSchema({ ...current, schema: linesOf({ ...current, references: [] }).join("\n") }, open));
+  byId("subject-delete").addEventListener("click", () => deleteSchema(current, loadSchemas));
   byId("schemas-level").addEventListener("click", () => load("schemas-note", () => setLevel(null, loadSchemas)));
   byId("subject-level").addEventListener("click", () => load("subject-note", () => setLevel(current.subject, showVersion)));
 }

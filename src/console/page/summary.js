@@ -2,16 +2,15 @@
 // disks, and for an empty cluster how the first record gets into it.
 import { byId, el, reconcile, setAttribute, setText } from "./dom.js";
 import { bytes, count, kNothing } from "./format.js";
-import { groupsBehind, openGroup } from "./groups.js";
+import { groupAddress, groupsBehind } from "./groups.js";
 import { browseRecords } from "./records.js";
 import { helpAbout } from "./runbook.js";
 import { showTiles } from "./tables.js";
-import { goTo } from "./views.js";
 
 const kMost = 5; // lines of a list
 
-// Items {name, text, word, kind}; `onOpen(name)`.
-function showLines(section, list, items, onOpen) {
+// Items {name, text, word, kind}; `addressOf(name)` is the view that one links to.
+function showLines(section, list, items, addressOf) {
   byId(section).hidden = items.length === 0;
   reconcile(byId(list), items.slice(0, kMost), ({ name }) => name, ({ name }) => {
     const text = el("span", { class: "note" });
@@ -21,7 +20,7 @@ function showLines(section, list, items, onOpen) {
       setText(state, item.word);
       setAttribute(state, "class", item.word === "" ? "" : `state ${item.kind}`);
     };
-    return { element: el("li", {}, el("button", { type: "button", class: "link code foreign", onclick: () => onOpen(name) }, name), text, state), update };
+    return { element: el("li", {}, el("a", { class: "code foreign", href: `#${addressOf(name)}` }, name), text, state), update };
   });
 }
 
@@ -29,11 +28,11 @@ export const largestTopics = (metrics) => metrics.topicSizes().slice(0, kMost).m
 
 export function showSummary(status, metrics) {
   const behind = groupsBehind().map((group) => ({ ...group, text: `${count(group.lag)} records to read` }));
-  showLines("behind", "behind-groups", behind, openGroup);
+  showLines("behind", "behind-groups", behind, groupAddress);
   const scope = metrics.nodes.size === status.nodes.length ? "across all replicas" : "on the nodes that respond";
   const largest = metrics.topicSizes().filter(({ size }) => size > 0).map(({ topic, size, inBytes }) =>
     ({ name: topic, text: `${bytes(size)} ${scope}${inBytes > 0 ? `, ${bytes(inBytes)}/s more` : ""}`, word: "", kind: "" }));
-  showLines("largest", "largest-topics", largest, (name) => goTo(`topic/${name}`));
+  showLines("largest", "largest-topics", largest, (name) => `topic/${name}`);
   setText(byId("largest-note"), metrics.leavesOutPartitions() ? "The sizes of the partitions beyond --metrics-max-partitions are unknown." : "");
   const alone = status.controller_error !== undefined;
   showTiles(byId("totals"), {

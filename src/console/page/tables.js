@@ -1,4 +1,5 @@
 // Small tables and tiles that are updated in place.
+import { actionButton } from "./dialog.js";
 import { el, reconcile, setAttribute, setText } from "./dom.js";
 import { makeSortable, numberIn, sortedBy } from "./sorting.js";
 
@@ -55,13 +56,17 @@ export function makeTable(caption, columns, keyOf) {
 export const actionColumn = (actionsOf, label = "Actions") => ({ label, unsorted: true, make: () => {
   const element = el("span", { class: "actions" });
   let actions = {};
-  const makeButton = (name) => ({ element: el("button", { type: "button", class: "small", onclick: () => actions[name]() }, name), update: () => {} });
+  const makeButton = (name) => ({ element: actionButton(name, () => actions[name]()), update: () => {} });
   const update = (item) => {
     actions = actionsOf(item);
     reconcile(element, Object.keys(actions), (name) => name, makeButton);
   };
   return { element, update };
 } });
+
+/** The buttons at the top of a page. @param {Element} bar @param {string} subject @param {{label: string, act: () => void}[]} buttons */
+export const showActions = (bar, subject, buttons) => reconcile(bar, buttons, ({ label }) => `${subject} ${label}`,
+  ({ label, act }) => ({ element: actionButton(label, act, ""), update: () => {} }));
 
 /** A cell with a coloured dot and a word. @param {(item: any) => string[]} stateOf returns [word, kind] */
 export const stateCell = (stateOf) => () => {

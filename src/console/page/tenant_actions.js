@@ -1,7 +1,8 @@
 // Adds and removes ACL rules, and sets and removes quotas.
 import { call } from "./ask.js";
 import { input, openDialog, quoted, select } from "./dialog.js";
-import { inExactUnit, kSizeUnits } from "./format.js";
+import { el } from "./dom.js";
+import { inExactUnit, kSizeUnits, plural } from "./format.js";
 
 /** @typedef {import("./dialog.js").Values} Values */
 
@@ -18,16 +19,18 @@ function wordsOfRule({ deny, principal, operation, resource, name, prefixed, hos
 }
 
 /** @param {Values} values of the form */
-function ruleOf({ permission, kind, principal, operation, resource, pattern = "kafka-cluster", host }) {
+function ruleOf({ permission, kind, principal, operation = "OPERATIONS", resource, pattern = "kafka-cluster", host }) {
   const name = pattern.trim();
   const prefixed = name.length > 1 && name.endsWith("*");
   return { deny: permission === "deny", principal: /^(User|Group):/.test(principal.trim()) ? principal.trim() : `${kind}:${principal.trim()}`,
     operation, resource, name: prefixed ? name.slice(0, -1) : name, prefixed, host: host.trim() || "*" };
 }
 
-/** @param {() => void} onDone */
-export function addRule(onDone) {
-  const pattern = input("pattern", { required: true });
+/** @param {() => void} onDone @param {string} [topic] */
+export function addRule(onDone, topic) {
+  const operations = el("fieldset", { class: "checks" }, el("legend", {}, "Operations"), ...kOperations.map((value) =>
+    el("label", { class: "inline" }, el("input", { type: "checkbox", name: "operation", value }), value)));
+  const pattern = input("pattern", { required: true, value: topic });
   const resource = select("resource", optionsOf(Object.keys(kResourceFlags)));
   resource.addEventListener("change", () => { pattern.disabled = resource.value === "cluster"; });
   openDialog({
@@ -35,15 +38,17 @@ export function addRule(onDone) {
     fields: [
       { label: "Principal", input: input("principal", { required: true }), beside: select("kind", optionsOf(["User", "Group"]), "User", { "aria-label": "Type" }), hint: "* is every user." },
       { label: "Permission", input: select("permission", optionsOf(["allow", "deny"])) },
-      { label: "Operation", input: select("operation", optionsOf(kOperations)) },
+      { label: "Operations", input: operations },
       { label: "Resource", input: resource },
       { label: "Name", input: pattern, hint: "A name, or a prefix that ends with *." },
       { label: "Host", input: input("host", { placeholder: "Any" }), hint: "An IP address, or a range such as 10.2.0.0/16." },
     ],
     command: (values) => `cairn acl ${wordsOfRule(ruleOf(values))}`,
     apply: async (values) => {
-      const { inUse } = await call("cairn.v1.Admin/ChangeAcls", { add: [ruleOf(values)] });
-      return inUse ? "Added the rule." : "Added the rule. It has no effect until the nodes run with --acl-rules.";
+      if (values.operation === undefined) throw new Error("Select at least one operation.");
+      const add = values.operation.split(",").map((operation) => ruleOf({ ...values, operation }));
+      const { inUse } = await call("cairn.v1.Admin/ChangeAcls", { add });
+      return `Added ${plural(add.length, "rule")}.${inUse ? "" : " Rules have no effect until the nodes run with --acl-rules."}`;
     },
   });
 }

@@ -1,7 +1,8 @@
 // The cluster's ACL rules and quotas, in the Users view.
+import { kRuleColumns, matchOf, resourceOf } from "./acl_rules.js";
 import { call } from "./ask.js";
 import { byId, setText } from "./dom.js";
-import { plural, scaledBytes } from "./format.js";
+import { bytesLike, plural } from "./format.js";
 import { actionColumn, makeTable, stateCell } from "./tables.js";
 import { addRule, removeQuota, removeRule, setQuota } from "./tenant_actions.js";
 
@@ -12,15 +13,9 @@ let aclTable;
 let quotaTable;
 let acls = { acls: [], inUse: false, superUsers: [] };
 
-function resourceOf({ resource, name, prefixed }) {
-  const star = prefixed ? "*" : "";
-  if (name.includes("*") && (prefixed || name !== "*")) return `${resource} "${name}"${star} (literal)`;
-  return resource === "cluster" ? resource : `${resource} ${name}${star}`;
-}
-
 function showAcls() {
-  const wanted = /** @type {HTMLInputElement} */ (byId("acl-filter")).value.trim().toLowerCase();
-  const found = acls.acls.filter((acl) => `${acl.principal} ${resourceOf(acl)}`.toLowerCase().includes(wanted));
+  const wanted = /** @type {HTMLInputElement} */ (byId("acl-filter")).value.trim();
+  const found = acls.acls.filter((acl) => `${acl.principal} ${resourceOf(acl)}`.toLowerCase().includes(wanted.toLowerCase()) || matchOf(acl, wanted) !== "");
   aclTable.update(found, kMaxRows);
   byId("policy-section").hidden = acls.inUse;
   const count = found.length > kMaxRows ? `The first ${kMaxRows} of ${plural(found.length, "rule")}` : plural(found.length, "rule");
@@ -35,8 +30,8 @@ function entityOf({ entity: { user, clientId, topics, groups } }) {
     + ([user, clientId, topics, groups].some((name) => name?.includes("*")) ? " (literal)" : "");
 }
 
-/** @param {string} key @param {number} amount */
-const amountOf = (key, amount) => (key.includes("byte") ? scaledBytes(amount, key.endsWith("_rate") ? "/s" : "").join(" ") : String(amount));
+/** @param {string} key @param {number} amount @param {number} limit */
+const amountOf = (key, amount, limit) => (key.includes("byte") ? bytesLike(amount, limit) + (key.endsWith("_rate") ? "/s" : "") : String(amount));
 
 function stateOf({ used, limit }) {
   if (used === undefined) return ["", ""];
@@ -71,11 +66,7 @@ export const loadTenants = () => Promise.all([loadAcls(), loadQuotas()]);
 
 export function setUpTenants() {
   aclTable = makeTable("ACL rules", [
-    { label: "Principal", kind: "code foreign", text: ({ principal }) => principal },
-    { label: "Permission", make: stateCell(({ deny }) => (deny ? ["deny", "bad"] : ["allow", "ok"])) },
-    { label: "Operation", text: ({ operation }) => operation },
-    { label: "Resource", kind: "code foreign", text: resourceOf },
-    { label: "Host", text: ({ host }) => host },
+    ...kRuleColumns,
     actionColumn((acl) => ({ "Remove…": () => removeRule(acl, loadAcls) })),
   ], (acl) => JSON.stringify(acl));
   byId("new-acl").addEventListener("click", () => addRule(loadAcls));
@@ -84,8 +75,8 @@ export function setUpTenants() {
   quotaTable = makeTable("Quotas", [
     { label: "Applies to", kind: "code foreign", text: entityOf },
     { label: "Quota", text: ({ key }) => key },
-    { label: "Limit", kind: "number", text: ({ key, limit }) => amountOf(key, limit) },
-    { label: "Used", kind: "number", text: ({ key, used }) => (used === undefined ? "–" : amountOf(key, Number(used))) },
+    { label: "Limit", kind: "number", text: ({ key, limit }) => amountOf(key, limit, limit) },
+    { label: "Used", kind: "number", text: ({ key, used, limit }) => (used === undefined ? "–" : amountOf(key, Number(used), limit)) },
     { label: "State", make: stateCell(stateOf) },
     actionColumn((quota) => ({ "Edit…": () => setQuota(quota, loadQuotas), "Remove…": () => removeQuota(quota, loadQuotas) })),
   ], ({ entity, key }) => JSON.stringify([entity, key]));

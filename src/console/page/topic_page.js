@@ -1,16 +1,17 @@
-// The page of one topic: its figures, consumer groups, partitions and configuration.
+// The page of one topic: its figures, and its tabs.
 import { ask, call } from "./ask.js";
 import { byId, el, reconcile, setAttribute, setText } from "./dom.js";
 import { count, kSizeUnits, kTimeUnits, settingText, short } from "./format.js";
-import { groupsNote, openGroup, progressOfGroup } from "./groups.js";
+import { groupsNote, makeGroupLink, progressOfGroup } from "./groups.js";
 import { alterTopic, deleteTopic, emptyTopic, kCleanupPolicies, transferLeader } from "./manage.js";
 import { partitionKey } from "./metrics.js";
 import { produceRecord } from "./produce.js";
-import { browseRecords } from "./records.js";
-import { actionsOn, may } from "./session.js";
-import { actionColumn, makeTable, showTiles, stateCell } from "./tables.js";
+import { browseRecords, showProduced } from "./records.js";
+import { actionsOn, may, session } from "./session.js";
+import { actionColumn, makeTable, showActions, showTiles, stateCell } from "./tables.js";
+import { makeAclTab, makeSchemaTab } from "./topic_tabs.js";
 import { briefStateOf, figuresOf, isReadOnly, mirrorText, offsetsIn, recordsText, replicaLagOf } from "./topics.js";
-import { goTo, viewArgument } from "./views.js";
+import { goTo, viewArgument, viewTab } from "./views.js";
 
 /** @type {{name: string, topic?: any, described?: any, actions?: string[], error?: string} | undefined} */
 let loaded;
@@ -18,6 +19,11 @@ let refresh = () => {};
 let tables;
 let consumersNote;
 let mirrorNote;
+/** The tabs that load their own data. @type {Record<string, import("./topic_tabs.js").Tab>} */
+let lazyTabs;
+let openedTab = ""; // the address that one of them was loaded for
+
+const kTabs = { partitions: "Partitions", records: "Records", consumers: "Consumers", settings: "Settings", schema: "Schema", acls: "ACLs" };
 
 export async function loadTopic(name, signal) {
   let result;
@@ -84,12 +90,12 @@ function settingsOf({ settings, inheritedSettings = [], settingsHidden }) {
 // The nodes write internal topics themselves, and reject every change to them.
 function buttonsOf({ name, topic, actions }) {
   const changes = topic.internal ? [] : [
-    ...(isReadOnly(topic) ? [] : [{ label: "Produce…", needs: "produce", act: () => produceRecord(name, refresh) }]),
+    ...(isReadOnly(topic) ? [] : [{ label: "Produce…", needs: "produce", act: () => produceRecord(name, () => (viewTab() === "records" ? showProduced() : refresh())) }]),
     ...(loaded.described.settingsHidden ? [] : [{ label: "Edit…", needs: "alter", act: () => alterTopic(loaded.described, refresh) }]),
     ...(loaded.described.settings.cleanupPolicy === "CLEANUP_POLICY_COMPACT" || isReadOnly(topic) ? [] : [{ label: "Empty…", needs: "delete", act: () => emptyTopic(name, refresh) }]),
     { label: "Delete…", needs: "delete", act: () => deleteTopic(name, () => goTo("topics")) },
   ];
-  return [{ label: "Browse records", needs: "consume", act: () => browseRecords(name) }, ...changes].filter(({ needs }) => actions.includes(needs));
+  return changes.filter(({ needs }) => actions.includes(needs));
 }
 
 /** @param {() => void} onChange */
@@ -100,7 +106,7 @@ export function setUpTopicPage(onChange) {
   consumersNote = el("p", { class: "note" });
   tables = {
     consumers: makeTable("Consumer groups of the topic", [
-      { label: "Group", make: ({ name }) => ({ element: el("button", { type: "button", class: "link code foreign", onclick: () => openGroup(name) }, name), update: () => {} }) },
+      { label: "Group", make: makeGroupLink },
       { label: "Members", kind: "number", text: ({ members }) => count(members) },
       { label: "Lag", kind: "number", text: ({ lag }) => count(lag) },
       { label: "Progress", make: stateCell(({ name, members }) => progressOfGroup(name, members)) },
@@ -121,6 +127,35 @@ export function setUpTopicPage(onChange) {
   };
   for (const [name, { element }] of Object.entries(tables)) byId(`topic-${name}`).append(element);
   byId("topic-consumers").append(consumersNote);
+  lazyTabs = { schema: makeSchemaTab(byId("topic-schema")), acls: makeAclTab(byId("topic-acls")) };
+}
+
+/** Makes the open tab load its data again. */
+export function resetTopicTab() {
+  openedTab = "";
+}
+
+/** Why the user may not open a tab; "" if they may. @param {string} tab */
+function denialOf(tab) {
+  if (tab === "records" && !loaded.actions.includes("consume")) return "Reading records requires the permission read on the topic.";
+  return tab === "acls" && !session.may_list_acls ? "You may not list the ACL rules of the cluster." : "";
+}
+
+/** @param {string} name */
+function showTabs(name) {
+  const open = Object.hasOwn(kTabs, viewTab()) ? viewTab() : "partitions";
+  reconcile(byId("topic-tabs"), Object.keys(kTabs).filter((tab) => denialOf(tab) === ""), (tab) => `${name}/${tab}`, (tab) => {
+    const element = el("a", { href: `#topic/${name}/${tab}` }, kTabs[tab]);
+    return { element, update: () => {} };
+  });
+  for (const link of byId("topic-tabs").children) setAttribute(link, "aria-current", link.textContent === kTabs[open] && "page");
+  const denial = denialOf(open);
+  byId("topic-denied").hidden = denial === "";
+  setText(byId("topic-denied"), denial);
+  for (const tab of Object.keys(kTabs)) byId(`topic-${tab}`).hidden = tab !== open || denial !== "";
+  if (denial !== "" || openedTab === `${name}/${open}`) return;
+  openedTab = `${name}/${open}`;
+  lazyTabs[open]?.(name, loaded.topic.internal ? [] : loaded.actions);
 }
 
 export function showTopicPage(measured, groups) {
@@ -134,8 +169,8 @@ export function showTopicPage(measured, groups) {
   mirrorNote.hidden = topic === undefined || !isReadOnly(topic);
   setText(mirrorNote, mirrorNote.hidden ? "" : mirrorText(topic.mirror));
   if (topic === undefined) return;
-  reconcile(byId("topic-actions"), buttonsOf(/** @type {Required<typeof loaded>} */ (loaded)), ({ label }) => `${name} ${label}`,
-    ({ label, act }) => ({ element: el("button", { type: "button", onclick: act }, label), update: () => {} }));
+  showActions(byId("topic-actions"), name, buttonsOf(/** @type {Required<typeof loaded>} */ (loaded)));
+  showTabs(name);
   showTiles(byId("topic-facts"), { State: briefStateOf(topic)[0], ...figuresOf(topic, measured, groups) });
   const consumers = [...groups].filter(([, { topics }]) => topics.has(name))
     .map(([group, { members, topics }]) => ({ name: group, members, lag: topics.get(name) })).sort((a, b) => a.name.localeCompare(b.name));

@@ -48,7 +48,7 @@ export async function loadTransactions() {
 export function setUpTransactions() {
   /** @param {{id: string}} transaction */
   const makeAbort = ({ id }) => {
-    const element = el("button", { type: "button", class: "small", onclick: () => abort(id) }, "Abort…");
+    const element = el("button", { type: "button", class: "small destructive", onclick: () => abort(id) }, "Abort…");
     return { element, update: ({ actions }) => { element.hidden = !actions.includes("produce"); } };
   };
   table = makeTable("Open transactions", [
