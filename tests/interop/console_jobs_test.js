@@ -150,7 +150,7 @@ test("see which group is behind, and whether it catches up", async (t) => {
 test("see what fills a disk, and keep less of it", (t) => job(t, async (click) => {
   await click(link("Nodes"));
   await page.getByText("disk free").waitFor();
-  await click(page.locator("#largest-topics").getByRole("button", { name: "zebra-orders" }));
+  await click(page.locator("#largest-topics").getByRole("link", { name: "zebra-orders" }));
   await click(button("Edit…"));
   await page.locator('[name="retention_ms_unit"]').selectOption({ label: "days" });
   await page.locator('[name="retention_ms"]').fill("2");
