@@ -40,7 +40,11 @@ void RpcLog::OnRpc(const rpc::RpcOutcome& outcome) {
                                   {"requests", static_cast<int64_t>(outcome.requests)},
                                   {"responses", static_cast<int64_t>(outcome.responses)}};
   AddTrace(outcome.trace, fields);
-  logger_.Log(LogModule::kRpc, LevelOf(outcome.status.code()),
+  // `cairn cluster health --wait` polls these while a cluster forms.
+  const bool is_poll =
+      absl::IsUnavailable(outcome.status) &&
+      (outcome.method.ends_with("/DescribeCluster") || outcome.method.ends_with("/ExplainCluster"));
+  logger_.Log(LogModule::kRpc, is_poll ? LogLevel::kInfo : LevelOf(outcome.status.code()),
               outcome.streamed ? "stream closed" : "rpc", fields);
 }
 

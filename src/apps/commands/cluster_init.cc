@@ -161,7 +161,13 @@ class ClusterFiles {
     set("advertise_addr", addresses_[node]);
     if (nodes_.size() > 1) {
       text += "\n# The cluster forms when all these nodes have met.\n";
-      set("start_join_addrs", addresses_);
+      // An RPC port would work too, but it logs a warning when gossip tries it.
+      std::vector<std::string> gossip = addresses_;
+      for (size_t i = 0; i < gossip.size(); ++i) {
+        gossip[i].replace(gossip[i].rfind(':') + 1, std::string::npos,
+                          std::to_string(nodes_[i].port + 1));
+      }
+      set("start_join_addrs", gossip);
       set("bootstrap_expect", nodes_.size());
     }
     text += "\n# TLS for clients, mutual TLS between nodes, and encrypted gossip.\n";

@@ -105,7 +105,10 @@ absl::Status Joining::EnterCluster() {
                        base::StrCat("the cluster at ", address,
                                     " rejected this node: ", base::StdView(why.message())));
     }
-    const bool expected = absl::IsUnavailable(why) && core_.NowMs() - began_ms < kQuietJoinMs;
+    // All nodes may have the same list of addresses.
+    const bool is_self = base::StdView(why.message()).ends_with("is the caller itself");
+    const bool expected =
+        (is_self || absl::IsUnavailable(why)) && core_.NowMs() - began_ms < kQuietJoinMs;
     core_.Event(expected ? EventLevel::kInfo : EventLevel::kWarn, "not joined yet",
                 {{"address", address}, {"error", std::string(why.message())}});
   };

@@ -20,6 +20,8 @@ constexpr size_t kMaxRejectionsSaid = 100;
 constexpr std::string_view kAfterItsReplicasMoved = " after its replicas had moved";
 // Members call a new node before it has stored its ID. If it cannot join, it warns itself.
 constexpr std::string_view kHasNoIdYet = "this is node 0, not ";
+// A node's own address may be among those to join.
+constexpr std::string_view kCalledItself = "is the caller itself";
 
 }  // namespace
 
@@ -104,7 +106,9 @@ void PeerHandler::OnRejected(consensus::PeerRejection kind, const std::string& a
       !rejections_said_ms_.emplace(std::string(why.message()), now_ms).second) {
     return;
   }
-  const bool expected = base::StdView(why.message()).find(kHasNoIdYet) != std::string::npos;
+  const std::string_view text = base::StdView(why.message());
+  const bool expected =
+      text.find(kHasNoIdYet) != std::string::npos || text.ends_with(kCalledItself);
   core_.Event(expected ? EventLevel::kInfo : EventLevel::kWarn, "peer connection rejected",
               {{"kind", std::string(consensus::ToString(kind))},
                {"address", address},
