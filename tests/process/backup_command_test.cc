@@ -256,7 +256,6 @@ TEST_F(BackupTest, SaysWhatIsWrongWithACommand) {
   fails({"backup", "/dev/null/backup"}, 1, "/dev/null");
   fails({"restore", "--from", place_, "--copy"}, 1, "backup or archive found");
   Run(source_, {"backup", place_});
-  fails({"restore", "--from", place_}, 2, "--copy");
   fails({"restore", "--from", place_, "--copy", "--at", "earliest"}, 2, "is not a valid time");
   fails({"restore", "--from", place_, "--copy", "--topic", "nobody"}, 1, "no topic 'nobody'");
   fails({"restore", "--from", place_, "--copy", "--as", "new"}, 2, "--topic");

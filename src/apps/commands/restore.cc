@@ -156,11 +156,11 @@ absl::StatusOr<RestoreWork> PlanOnly(env::ObjectStore& store, const RestoreFlags
 
 // Asking about one topic needs no permission on the cluster. A copy works without the id, so it is
 // nil for a user who has no topic left.
-absl::StatusOr<base::Uuid> FindClusterId(Admin& admin, const RestoreFlags& flags) {
+absl::StatusOr<base::Uuid> FindClusterId(Admin& admin) {
   auto cluster = admin.DescribeCluster();
   if (absl::IsPermissionDenied(cluster.status())) {
     CAIRN_ASSIGN_OR_RETURN(const auto topics, admin.ListTopics());
-    if (topics.empty() && flags.copy) return base::Uuid();
+    if (topics.empty()) return base::Uuid();
     if (!topics.empty()) cluster = admin.DescribeCluster(topics.front().name);
   }
   CAIRN_RETURN_IF_ERROR(cluster.status());
@@ -170,17 +170,14 @@ absl::StatusOr<base::Uuid> FindClusterId(Admin& admin, const RestoreFlags& flags
 absl::StatusOr<RestoreWork> Restore(env::ObjectStore& store, RestoreFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const auto client, Connect(flags.client));
   Admin admin(client);
-  CAIRN_ASSIGN_OR_RETURN(flags.choice.into, FindClusterId(admin, flags));
+  CAIRN_ASSIGN_OR_RETURN(flags.choice.into, FindClusterId(admin));
   CAIRN_ASSIGN_OR_RETURN(RestoreWork work, ChooseTopics(store, flags.choice));
   // A copy needs this only to word a warning.
   const absl::StatusOr<bool> is_archive = IsArchive(store, work.cluster);
-  if (!flags.copy) {
-    CAIRN_RETURN_IF_ERROR(is_archive.status());
-    if (!*is_archive) {
-      return absl::InvalidArgumentError(
-          "this is a backup: use --copy to copy its records into the cluster, or --list to list "
-          "its contents");
-    }
+  if (!flags.copy) CAIRN_RETURN_IF_ERROR(is_archive.status());
+  if (!flags.copy && *is_archive) {
+    // Reading in place needs the id, so this reports the missing permission.
+    if (flags.choice.into.is_nil()) CAIRN_RETURN_IF_ERROR(admin.DescribeCluster().status());
     CAIRN_RETURN_IF_ERROR(CheckIsShared(store, flags.choice.into));
     CAIRN_RETURN_IF_ERROR(ChooseLinked(admin, work));
   }
@@ -247,7 +244,8 @@ void AddRestoreCommand(CLI::App& app, Chosen& chosen) {
   restore
       ->add_flag(
           "--copy", flags->copy,
-          "Copy the records into the cluster, preserving offsets and timestamps. Without --copy, "
+          "Copy the records into the cluster, preserving offsets and timestamps. A backup is "
+          "always copied. For an archive without --copy, "
           "the nodes read the records in place, and SOURCE must be their --archive-url")
       ->excludes(list);
   restore->add_option("--topic", flags->choice.topics, "Restore only this topic; may be repeated")
