@@ -115,6 +115,7 @@ cairn archive repair orders 0 52000
 cairn archive check --archive-url s3://archive/prod
 cairn archive verify --archive-url s3://archive/prod --deep
 cairn archive accept orders --archive-url s3://archive/prod
+cairn archive prune --archive-url s3://archive/prod --dry-run
 cairn archive inherit 0f6e3a52-7c1d-4f0a-9a7e-3a1b5c2d4e6f --archive-url s3://archive/prod
 cairn acl allow shop all --topics 'shop-*' --groups 'shop-*'
 cairn acl allow Group:analysts read --topics shop-orders

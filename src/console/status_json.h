@@ -52,7 +52,7 @@ struct StatusSources {
   int64_t now_ms = 0;       // the wall clock
 };
 
-// One object; docs/http.md has its fields.
+// One object; docs/api.md has its fields.
 nlohmann::json StatusJson(const StatusSources& sources);
 
 // The partitions that `status` lists with a leader. Their offsets are null until AddLogRanges.
