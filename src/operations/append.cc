@@ -14,6 +14,16 @@ namespace cairn::operations {
 namespace {
 
 constexpr int64_t kAppendPollNs = 20'000'000;
+// Outlasts the clock check. It ends the polling on an executor that is drained at a stop.
+constexpr int kMaxAppendPolls = 300;
+
+void PollUntilReady(const cluster::Node& node, env::Executor& timers, int polls_left,
+                    absl::AnyInvocable<void()> ready) {
+  if (polls_left == 0 || IsReadyToAppend(node)) return ready();
+  timers.PostAfter(kAppendPollNs, [&node, &timers, polls_left, then = std::move(ready)]() mutable {
+    PollUntilReady(node, timers, polls_left - 1, std::move(then));
+  });
+}
 
 absl::Status CheckSchemaTopicRule(const cluster::Node& node, const Guard& guard,
                                   const Append& append) {
@@ -57,10 +67,7 @@ absl::Status AuthorizeAppend(const cluster::Node& node, const Guard& guard, cons
 
 void WhenReadyToAppend(const cluster::Node& node, env::Executor& timers,
                        absl::AnyInvocable<void()> ready) {
-  if (IsReadyToAppend(node)) return ready();
-  timers.PostAfter(kAppendPollNs, [&node, &timers, then = std::move(ready)]() mutable {
-    WhenReadyToAppend(node, timers, std::move(then));
-  });
+  PollUntilReady(node, timers, kMaxAppendPolls, std::move(ready));
 }
 
 }  // namespace cairn::operations

@@ -117,6 +117,24 @@ TEST_P(StartingClockTest, GrpcWritesJustAfterAStartObeyTheTimestampBounds) {
   EXPECT_TRUE(absl::IsInvalidArgument(*result)) << *result;
 }
 
+TEST_F(WrongClockTest, ANodeStopsWhileAStreamWaitsForItsClockCheck) {
+  for (size_t i = 0; i < 3; ++i) cluster_.machine(i).Crash(/*silent=*/false);
+  cluster_.machine(0).Boot();
+  ASSERT_TRUE(RunUntil([&] { return cluster_.machine(0).works(); }));
+  bool ended = false;
+  HttpCaller caller(world_, "producer");
+  caller.Start(cluster_.machine(0).address(),
+               {.path = "/log.v1.Log/ProduceStream",
+                .request = "",
+                .timeout_ms = 20'000,
+                .on_message = [](std::string_view) {},
+                .on_end = [&](const absl::Status&) { ended = true; }});
+  world_.fabric.RunFor(kSecond / 2);
+  ASSERT_FALSE(ended);
+  cluster_.machine(0).Crash(/*silent=*/false);
+  EXPECT_TRUE(RunUntil([&] { return ended; }));
+}
+
 INSTANTIATE_TEST_SUITE_P(Methods, StartingClockTest,
                          testing::Values("/log.v1.Log/Produce", "/log.v1.Log/ProduceStream"));
 
