@@ -16,7 +16,7 @@ constexpr size_t kReadBytes = 1 << 20;
 
 // Interpolation finds the object in a few probes if the write rate is steady. After this many, the
 // search bisects, which works for any rate.
-constexpr int kMaxInterpolations = 6;
+constexpr int kMaxInterpolations = 10;
 
 // Each object stores the highest timestamp since the chain began, which never decreases. The record
 // is therefore in the first object that has reached the wanted time.
@@ -99,7 +99,11 @@ class TimeSearch : public std::enable_shared_from_this<TimeSearch> {
     const double rate =
         (previous_->offset - latest_->offset) / since_latest(previous_->timestamp_ms);
     const double estimate = latest_->offset + rate * since_latest(timestamp_ms_);
-    if (estimate >= static_cast<double>(high_.value())) return high_ - 1;
+    // An estimate outside the range shows a changing rate, so a probe at the edge would gain
+    // little.
+    const uint64_t margin = (high_ - low_) / 8;
+    if (estimate < static_cast<double>(low_.value()) - 1) return low_ + margin;
+    if (estimate > static_cast<double>(high_.value()) + 1) return high_ - 1 - margin;
     return estimate > 0 ? std::clamp(Offset(static_cast<uint64_t>(estimate)), low_, high_ - 1)
                         : low_;
   }
