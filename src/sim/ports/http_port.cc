@@ -140,6 +140,7 @@ void HttpPort::Serve(std::unique_ptr<env::Connection> socket, const std::string&
 // Calls and streams delete themselves on their loop, so the loop runs to its end, without effects
 // outside.
 void HttpPort::Bury() {
+  streams_.DrainAll();  // so that no deferred append resumes after its call has ended
   const std::map<uint64_t, Call*> calls = calls_;
   for (const auto& [number, call] : calls) call->PowerOff();
   bool stopped = false;

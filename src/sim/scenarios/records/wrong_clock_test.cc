@@ -117,14 +117,16 @@ TEST_P(StartingClockTest, GrpcWritesJustAfterAStartObeyTheTimestampBounds) {
   EXPECT_TRUE(absl::IsInvalidArgument(*result)) << *result;
 }
 
-TEST_F(WrongClockTest, ANodeStopsWhileAStreamWaitsForItsClockCheck) {
+TEST_P(StartingClockTest, ANodeStopsWhileAWriteWaitsForItsClockCheck) {
+  for (int i = 0; i < 20; ++i) cluster_.OrderAndWait(cluster::ChangeSettings());
+  world_.fabric.RunFor(kSecond);
   for (size_t i = 0; i < 3; ++i) cluster_.machine(i).Crash(/*silent=*/false);
   cluster_.machine(0).Boot();
   ASSERT_TRUE(RunUntil([&] { return cluster_.machine(0).works(); }));
   bool ended = false;
   HttpCaller caller(world_, "producer");
   caller.Start(cluster_.machine(0).address(),
-               {.path = "/log.v1.Log/ProduceStream",
+               {.path = GetParam(),
                 .request = "",
                 .timeout_ms = 20'000,
                 .on_message = [](std::string_view) {},
