@@ -19,8 +19,11 @@ class NodeClock final : public env::Clock {
   explicit NodeClock(const env::Clock& machine)
       : machine_(machine), created_ns_(machine.MonotonicNs()) {}
 
+  // A corrected time follows the monotonic clock, so it stays right when the machine's clock is
+  // set.
   int64_t WallMs() const override {
-    return machine_.WallMs() + error_ms_.load(std::memory_order_relaxed);
+    const int64_t at_zero_ms = corrected_at_zero_ms_.load(std::memory_order_relaxed);
+    return at_zero_ms == kUncorrected ? machine_.WallMs() : at_zero_ms + MonotonicNs() / 1'000'000;
   }
   int64_t MonotonicNs() const override { return machine_.MonotonicNs(); }
   // Also returns nullopt when the clock has jumped since it was found correct.
@@ -45,7 +48,8 @@ class NodeClock final : public env::Clock {
 
   // `error_ms` is added to the machine's time.
   void Set(bool right, int64_t error_ms) {
-    error_ms_.store(error_ms, std::memory_order_relaxed);
+    corrected_at_zero_ms_.store(error_ms == 0 ? kUncorrected : AtZeroMs() + error_ms,
+                                std::memory_order_relaxed);
     right_at_zero_ms_.store(AtZeroMs(), std::memory_order_relaxed);
     right_.store(right, std::memory_order_release);
     judged_.store(true, std::memory_order_release);
@@ -54,12 +58,13 @@ class NodeClock final : public env::Clock {
  private:
   // A node that hears no other clock is never judged, and must still serve.
   static constexpr int64_t kJudgementNs = 5'000'000'000;
+  static constexpr int64_t kUncorrected = INT64_MIN;
 
   const env::Clock& machine_;
   const int64_t created_ns_;
   std::atomic<bool> judged_{false};
   std::atomic<bool> right_{false};  // false until the first judgement
-  std::atomic<int64_t> error_ms_{0};
+  std::atomic<int64_t> corrected_at_zero_ms_{kUncorrected};
   std::atomic<int64_t> right_at_zero_ms_{0};
 };
 

@@ -69,6 +69,18 @@ TEST_F(WrongClockTest, ProducersAreNotBlamedForTheClockOfANode) {
   }
 }
 
+TEST_F(WrongClockTest, ACorrectionIsNotAppliedAgainWhenTheClockIsSetRight) {
+  Machine& machine = cluster_.machine(1);
+  const auto is_right = [&] {
+    return std::abs(machine.node().clock().WallMs() - world_.clock.WallMs()) < 1'000;
+  };
+  machine.StepWallClock(-400 * kDayMs);
+  ASSERT_FALSE(is_right());
+  ASSERT_TRUE(RunUntil(is_right));
+  machine.SetWallClockRight();
+  EXPECT_TRUE(is_right());
+}
+
 // Timestamps of records are not checked before that, so appends wait for it.
 TEST_F(WrongClockTest, ARestartedNodeSoonHasItsFirstJudgement) {
   cluster_.machine(1).Crash(/*silent=*/false);
