@@ -258,18 +258,17 @@ TEST_F(GrowingClusterTest, ACopyObeysTheRateThatAnOperatorHasSet) {
 // A machine is replaced by an empty one. History compares every entry of the new replicas.
 class ReplacementTest : public ReplicationTest {
  protected:
-  static constexpr int kRecords = 100;  // in each of two partitions
+  static constexpr int kRecords = 120;  // in each of two partitions
   static constexpr uint64_t kBytes = uint64_t{2} * kRecords * kRecordBytes;
   static constexpr size_t kNew = 2;
 
   ReplacementTest() { world_.archives = true; }
 
-  void FillAndLoseMachine(const broker::TopicSettingsChange& settings = {}) {
+  void FillAndLoseMachine(const broker::TopicSettingsChange& settings = {}, int objects = 4) {
     ASSERT_NO_FATAL_FAILURE(Create("t", 2, settings));
-    constexpr int kObjects = 4;
-    for (int object = 0; object < kObjects; ++object) {
-      ASSERT_NO_FATAL_FAILURE(Fill(GroupOf("t", 0), kRecords / kObjects));
-      ASSERT_NO_FATAL_FAILURE(Fill(GroupOf("t", 1), kRecords / kObjects));
+    for (int object = 0; object < objects; ++object) {
+      ASSERT_NO_FATAL_FAILURE(Fill(GroupOf("t", 0), kRecords / objects));
+      ASSERT_NO_FATAL_FAILURE(Fill(GroupOf("t", 1), kRecords / objects));
       world_.fabric.RunFor(4 * kSecond);  // longer than the archive's delay
     }
     cluster_.machine(kNew).Wipe();
@@ -333,7 +332,8 @@ TEST_F(ReplacementTest, WithoutTheArchiveGetsTheRecordsFromTheLeader) {
 }
 
 TEST_F(ReplacementTest, ContinuesFromTheLeaderWhenTheStoreFails) {
-  ASSERT_NO_FATAL_FAILURE(FillAndLoseMachine());
+  // These objects are too large to be read ahead.
+  ASSERT_NO_FATAL_FAILURE(FillAndLoseMachine({}, /*objects=*/2));
   cluster_.machine(kNew).Boot();
   while (LoadedBytes() == 0 && world_.now_ms() < 120'000) world_.fabric.RunFor(kMs);
   world_.store.SetFailure(absl::UnavailableError("the store is away"));
