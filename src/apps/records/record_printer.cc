@@ -29,6 +29,12 @@ RecordPrinter::RecordPrinter(std::string_view format, std::string key_separator)
 
 void RecordPrinter::Append(const ConsumedRecord& record, std::string_view topic, int32_t partition,
                            const decoding::RecordDecoder& decoder, std::string& out) const {
+  // The usual case in a pipe, where the empty decodings would cost more than the copy.
+  if (format_ == Format::kValue && key_separator_.empty() && !decoder.may_decode()) {
+    if (record.value) out.append(*record.value);
+    out += '\n';
+    return;
+  }
   decoding::DecodedRecord key;
   decoding::DecodedRecord value;
   if (format_ != Format::kRaw && decoder.may_decode()) {
