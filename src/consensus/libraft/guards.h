@@ -76,6 +76,10 @@ struct Guards {
   // rejections stale ones for the engine (progress.c:331) and G2: it gets empty heartbeats for
   // ever. Whoever leads next has no match index of it yet: leadership is handed over.
   bool lead_no_more_than_is_kept = true;
+  // G19. Candidates whose pre-votes cross grant them to each other, and then split the vote, which
+  // costs a further timeout. The worse candidate sits that round out. It does so once in a term,
+  // because its rival may be unable to win.
+  bool break_pre_vote_ties = true;
   // M. Ongaro's fault of single-server membership changes (raft-dev, July 2015): no change before
   // an entry of the leader's own term is committed, hence a barrier at every election.
   bool own_term_first = true;

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "consensus/libraft/lone_core_testing.h"
 
@@ -391,6 +392,44 @@ TEST(GuardsTest, MNoChangeBeforeAnEntryOfTheOwnTermIsCommitted) {
     if (!changed.ok()) return Wrong() << changed;
     return Well();
   });
+}
+
+// Both nodes time out at once, and their messages cross. Returns the leader, or 0.
+int WinnerOfCrossedCampaigns(const Guards& guards, uint64_t last_of_1, uint64_t last_of_2) {
+  LoneCore first(1, StateOf(5, Voters({1, 2, 3}), {{5, last_of_1}}), guards);
+  LoneCore second(2, StateOf(5, Voters({1, 2, 3}), {{5, last_of_2}}), guards);
+  const auto deliver = [](const std::vector<Action>& actions, int from, LoneCore& to) {
+    for (const Action& action : actions) {
+      const auto* send = std::get_if<SendMessage>(&action);
+      if (send != nullptr && send->to != NodeId(3)) to.Receive(from, send->message);
+    }
+  };
+  first.WaitForElection();
+  second.WaitForElection();
+  for (int hop = 0; hop < 4; ++hop) {
+    const auto of_second = std::exchange(second.actions, {});
+    deliver(std::exchange(first.actions, {}), 1, second);
+    deliver(of_second, 2, first);
+  }
+  return std::max(first.core().leader(), second.core().leader()).value();
+}
+
+TEST(GuardsTest, G19CrossedPreVotesElectALeaderInOneRound) {
+  ExpectNeeds(&Guards::break_pre_vote_ties, [](const Guards& guards) -> AssertionResult {
+    return WinnerOfCrossedCampaigns(guards, 9, 9) == 1 ? Well() : Wrong() << "a split vote";
+  });
+  EXPECT_EQ(WinnerOfCrossedCampaigns({}, 9, 8), 1);
+  EXPECT_EQ(WinnerOfCrossedCampaigns({}, 8, 9), 2);
+}
+
+TEST(GuardsTest, G19ARivalThatCannotWinDelaysOnlyOneRound) {
+  LoneCore node(2, StateOf(5, Voters({1, 2, 3}), {{5, 9}}));
+  for (const Term expected : {Term(5), Term(6)}) {
+    node.WaitForElection();
+    node.Receive(1, RequestVote{Term(6), Index(9), Term(5), false, true});
+    node.Receive(3, RequestVoteResult{Term(6), true, true});
+    EXPECT_EQ(node.core().term(), expected);
+  }
 }
 
 TEST(GuardsTest, B4ASoleVoterLeadsInANewTerm) {

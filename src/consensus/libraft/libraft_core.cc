@@ -114,6 +114,7 @@ void LibraftCore::Tick(int64_t now_ms) {
     raft_.candidate_state.in_pre_vote = true;
     raft_.candidate_state.disrupt_leader = false;
   }
+  yields_ = false;
   raft_event event{};
   event.type = RAFT_TIMEOUT;
   MustStep(event, "take a timeout");

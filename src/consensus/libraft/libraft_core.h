@@ -127,6 +127,7 @@ class LibraftCore final : public RaftCore {
                       std::span<const log::Entry> entries);
   void ReceiveStep(NodeId from, raft_message& message, StepEntries* entries = nullptr);
   void AnswerStaleLeader(NodeId from);
+  void YieldIfOutranked(NodeId rival, const RequestVote& request);
   bool IsUsefulResult(NodeId from, AppendEntriesResult& message) const;
   void WatchForLosses(NodeId from, const AppendEntriesResult& message);
 
@@ -181,6 +182,8 @@ class LibraftCore final : public RaftCore {
   std::map<NodeId, uint64_t> newcomers_;  // G17: the sequence of the probe that each is to answer
   std::map<NodeId, int64_t> lost_since_ms_;  // G18: when each began to reject what it acknowledged
   std::optional<NodeId> hand_over_to_;       // G16: once it has acknowledged all
+  Term yielded_term_;                        // G19: the last term that it left to a rival
+  bool yields_ = false;                      // G19: until its next timeout
   StateChanged announced_{RaftState::kFollower, Term(), NodeId()};
   ReadProbes reads_;
   Term early_reads_term_;  // see AllowEarlyReads

@@ -40,6 +40,7 @@ void LibraftCore::ReceiveStep(NodeId from, raft_message& message, StepEntries* e
 
 void LibraftCore::Take(NodeId from, const RequestVote& message) {
   if (!MayVoteFor({message.last_term, message.last_index})) return;
+  if (guards_.break_pre_vote_ties) YieldIfOutranked(from, message);
   raft_server* self = nullptr;
   int own_role = 0;
   if (guards_.vote_as_asked) {  // G9
@@ -71,6 +72,7 @@ void LibraftCore::Take(NodeId from, const RequestVote& message) {
 void LibraftCore::Take(NodeId from, const RequestVoteResult& message) {
   if (passive()) return;
   if (guards_.votes_only_for_candidates && raft_.state != RAFT_CANDIDATE) return;  // G4
+  if (yields_ && message.pre_vote && message.granted) return;                      // G19
   raft_message native{};
   native.type = RAFT_REQUEST_VOTE_RESULT;
   native.request_vote_result.version = kVoteVersion;
@@ -199,6 +201,19 @@ void LibraftCore::Take(NodeId from, const ProbeResult& message) {
 void LibraftCore::AnswerStaleLeader(NodeId from) {
   Emit(from,
        AppendEntriesResult{term(), Index(std::numeric_limits<uint64_t>::max()), Index(0), Term(0)});
+}
+
+// G19. The more up-to-date log wins, and then the lower node ID.
+void LibraftCore::YieldIfOutranked(NodeId rival, const RequestVote& request) {
+  if (!request.pre_vote || raft_.state != RAFT_CANDIDATE || !raft_.candidate_state.in_pre_vote ||
+      request.term <= term() || yielded_term_ > term()) {
+    return;
+  }
+  const LastEntry own{terms_.last_term(), last_index()};
+  const LastEntry other{request.last_term, request.last_index};
+  if (other < own || (other == own && rival > options_.self)) return;
+  yields_ = true;
+  yielded_term_ = request.term;
 }
 
 // G18. A late rejection says so, too, but soon an acknowledgement follows.
