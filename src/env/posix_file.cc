@@ -20,6 +20,9 @@ namespace {
 
 // IOV_MAX, the most buffers that one pwritev takes on Linux.
 constexpr size_t kMaxBuffersPerCall = 1024;
+// A larger write starts its writeback at once, so that the disk works while the next files are
+// written. Smaller ones may gather in the page cache, because the journal makes them durable.
+constexpr size_t kMaxLazyWriteBytes = 64 << 10;
 
 }  // namespace
 
@@ -46,6 +49,20 @@ absl::StatusOr<size_t> PosixFile::ReadAt(uint64_t position, std::span<char> into
 }
 
 absl::Status PosixFile::WriteAt(uint64_t position, std::span<const std::string_view> buffers) {
+  CAIRN_RETURN_IF_ERROR(WriteBehind(position, buffers));
+  size_t size = 0;
+  for (const std::string_view buffer : buffers) size += buffer.size();
+  // This does not wait, so Sync still reports a failed writeback. Sandboxes may refuse the call.
+  if (size > kMaxLazyWriteBytes &&
+      ::sync_file_range(descriptor_, static_cast<off_t>(position), static_cast<off_t>(size),
+                        SYNC_FILE_RANGE_WRITE) != 0 &&
+      (errno == EIO || errno == ENOSPC || errno == EDQUOT)) {
+    return PosixError(errno, "write", path_);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PosixFile::WriteBehind(uint64_t position, std::span<const std::string_view> buffers) {
   absl::InlinedVector<iovec, 16> pieces;
   pieces.reserve(buffers.size());
   for (const std::string_view buffer : buffers) {

@@ -18,6 +18,7 @@ class PosixFile final : public File {
 
   absl::StatusOr<size_t> ReadAt(uint64_t position, std::span<char> into) const override;
   absl::Status WriteAt(uint64_t position, std::span<const std::string_view> buffers) override;
+  absl::Status WriteBehind(uint64_t position, std::span<const std::string_view> buffers) override;
   absl::Status Sync() override;
   absl::Status Truncate(uint64_t size_bytes) override;
   absl::StatusOr<uint64_t> Size() const override;

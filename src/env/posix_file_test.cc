@@ -40,6 +40,12 @@ TEST_F(PosixFileTest, ReportsAFullDevice) {
   EXPECT_NE(status.message().find("write /dev/full"), std::string::npos) << status;
 }
 
+TEST_F(PosixFileTest, ALargeWriteSucceedsWhereEarlyWritebackIsRefused) {
+  const std::string large(1 << 20, 'x');
+  const std::array<std::string_view, 1> buffers = {large};
+  EXPECT_TRUE(fs_->Open("/dev/null", OpenMode::kReadWrite).value()->WriteAt(0, buffers).ok());
+}
+
 // RLIMIT_FSIZE is the one way to make Linux write a part of a buffer to a regular file: the first
 // call is short, the next one fails. WriteAt must go on after the short one and then report the
 // failure.
