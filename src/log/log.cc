@@ -119,8 +119,13 @@ WriteCost Log::CostOf(std::span<const Entry> entries) const {
       size > std::min(2 * options_.segment_bytes, kMaxSegmentBytes)) {
     return WriteCost::kSyncs;
   }
-  return size > options_.segment_bytes || NeedsRoll(0) ? WriteCost::kOptionalRoll
-                                                       : WriteCost::kAppend;
+  if (size > options_.segment_bytes) return WriteCost::kOptionalRoll;
+  if (!NeedsRoll(0)) return WriteCost::kAppend;
+  // A new record delays the expiry and compaction of the segment's older ones.
+  constexpr int64_t kToleratedPart = 16;
+  const int64_t overdue_ms = clock_.WallMs() - active_->header().created_ms - options_.segment_ms;
+  return overdue_ms < options_.segment_ms / kToleratedPart ? WriteCost::kRollAfter
+                                                           : WriteCost::kOptionalRoll;
 }
 
 absl::Status Log::RollIfDue() {

@@ -84,7 +84,8 @@ struct TermStart {
 
 enum class WriteCost : uint8_t {
   kAppend,        // needs no sync of its own
-  kOptionalRoll,  // likewise with Rolls::kNever; the segment then exceeds its size or age limit
+  kRollAfter,     // likewise with Rolls::kNever; the segment has only just reached its age limit
+  kOptionalRoll,  // likewise, but the segment then exceeds its size limit, or is well past its age
   kSyncs,
 };
 enum class Rolls : uint8_t { kWhenDue, kNever };

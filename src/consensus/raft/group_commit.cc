@@ -106,7 +106,8 @@ void GroupCommit::Admit(std::shared_ptr<Source> source, std::shared_ptr<log::Log
   const log::WriteCost cost =
       work.reset || work.truncate_from ? log::WriteCost::kSyncs : log->CostOf(work.entries);
   const bool rolls_later =
-      cost == log::WriteCost::kOptionalRoll && housekeeper_.waiting_logs() >= kMaxLogsBeforeRoll;
+      cost == log::WriteCost::kRollAfter ||
+      (cost == log::WriteCost::kOptionalRoll && housekeeper_.waiting_logs() >= kMaxLogsBeforeRoll);
   Member member{.source = std::move(source), .log = std::move(log), .work = std::move(work)};
   if (cost != log::WriteCost::kAppend && !rolls_later) return WriteAside(std::move(member));
   writing_[member.log.get()] = Stage::kCommitting;

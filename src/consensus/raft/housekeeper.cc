@@ -10,6 +10,9 @@ namespace {
 
 // Each log's writes wait for the syncs of the whole batch.
 constexpr size_t kCheckpointsPerBatch = 16;
+// Background jobs use one thread, which leaves the disk's IOPS to commits. When their backlog has
+// lasted this long, they take all threads but one until it is gone.
+constexpr int64_t kBacklogPatienceMs = 20'000;
 
 }  // namespace
 
@@ -33,16 +36,17 @@ void Housekeeper::LineUp(Queue& queue) {
   if (queue.line == &line) return;
   if (queue.line != nullptr) queue.line->erase(queue.place);
   queue.line = &line;
+  if (background_.empty()) backlog_since_ms_ = NowMs();
   queue.place = line.insert(line.end(), &queue);
 }
 
 // With several threads, each line is sure of one.
 Housekeeper::Line* Housekeeper::NextLine() {
-  const size_t shared = workers_.size() - 1;
-  if (!background_.empty() && background_workers_ == 0 && (shared > 0 || urgent_.empty()))
-    return &background_;
-  if (!urgent_.empty()) return &urgent_;
-  return !background_.empty() && background_workers_ < shared ? &background_ : nullptr;
+  if (background_.empty()) return urgent_.empty() ? nullptr : &urgent_;
+  if (workers_.size() == 1) return urgent_.empty() ? &background_ : &urgent_;
+  const bool is_late = NowMs() - backlog_since_ms_ >= kBacklogPatienceMs;
+  if (background_workers_ < (is_late ? workers_.size() - 1 : 1)) return &background_;
+  return urgent_.empty() ? nullptr : &urgent_;
 }
 
 void Housekeeper::Dispatch() {

@@ -95,6 +95,7 @@ class Housekeeper {
   absl::node_hash_map<const log::Log*, Queue> queues_;  // of the logs that have jobs
   Line urgent_;
   Line background_;
+  int64_t backlog_since_ms_ = 0;  // when background_ was last empty
 };
 
 }  // namespace cairn::consensus

@@ -90,13 +90,22 @@ class HousekeeperTest : public testing::Test {
     commits_ = false;
   }
 
-  bool RunJobs() {
-    return std::ranges::count_if(threads_, [](env::SimExecutor& one) { return one.RunOne(); }) > 0;
+  int64_t RunJobsAndCount() {
+    return std::ranges::count_if(threads_, [](env::SimExecutor& one) { return one.RunOne(); });
   }
+  bool RunJobs() { return RunJobsAndCount() > 0; }
 
   void Settle() {
     RunCommits();
     while (RunJobs()) RunCommits();
+  }
+
+  // Lets time pass in steps, so that the checkpoints of idle logs finish.
+  void Rest(int64_t ms) {
+    for (int step = 0; step < 20; ++step) {
+      clock_.Advance(ms * 1'000'000 / 20);
+      Settle();
+    }
   }
 
   void Purge(const Kept& kept) {
@@ -122,13 +131,14 @@ class HousekeeperTest : public testing::Test {
                          .node = base::Uuid::FromRandom(7, 7),
                          .save_files = [](uint32_t) { return absl::OkStatus(); }}};
   env::SimExecutor shard_{clock_};  // the loop and the disk
-  std::array<env::SimExecutor, 2> threads_{env::SimExecutor(clock_), env::SimExecutor(clock_)};
+  std::array<env::SimExecutor, 3> threads_{env::SimExecutor(clock_), env::SimExecutor(clock_),
+                                           env::SimExecutor(clock_)};
   RaftCounters counters_;
   GroupCommit commit_{fs_,
                       clock_,
                       shard_,
                       shard_,
-                      {&threads_.front(), &threads_.back()},
+                      {&threads_.front(), &threads_[1], &threads_.back()},
                       counters_,
                       {.journal = &journal_}};
   std::vector<Kept> wide_;
@@ -144,7 +154,7 @@ TEST_F(HousekeeperTest, AWriteDoesNotWaitForThePurgeOfOtherLogs) {
 }
 
 TEST_F(HousekeeperTest, WhenManyLogsRollMostWriteFirst) {
-  clock_.Advance(kSegmentMs * 1'000'000);
+  clock_.Advance(2 * kSegmentMs * 1'000'000);
   Settle();
   for (const Kept& kept : wide_) Append(kept);
   ASSERT_LE(WriteNs(other_), 2 * kSyncNs);
@@ -158,6 +168,32 @@ TEST_F(HousekeeperTest, WhenManyLogsRollMostWriteFirst) {
   }
   Settle();
   EXPECT_EQ(counters_.direct_writes.value(), direct) << "new segments use the journal at once";
+}
+
+TEST_F(HousekeeperTest, AWriteGoesBeforeARollThatHasJustBecomeDue) {
+  Rest(kSegmentMs);
+  EXPECT_LE(WriteNs(wide_.front()), 2 * kSyncNs);
+  Settle();
+  EXPECT_EQ(wide_.front()->opened->segment_count(), 2u);
+}
+
+TEST_F(HousekeeperTest, AWriteAfterALongPauseDoesNotProlongTheOldSegment) {
+  Rest(2 * kSegmentMs);
+  Append(wide_.front());
+  Settle();
+  EXPECT_EQ(wide_.front()->opened->RetentionStart({.ms = kSegmentMs}, Offset(2)), Offset(1));
+}
+
+TEST_F(HousekeeperTest, BackgroundJobsTakeMoreThreadsOnlyWhileTheirBacklogIsOld) {
+  Rest(10'000);
+  for (int backlog = 0; backlog < 2; ++backlog) {
+    for (const Kept& kept : wide_) Purge(kept);
+    EXPECT_EQ(RunJobsAndCount(), 1);
+    clock_.Advance(30'000'000'000);
+    RunCommits();
+    EXPECT_EQ(RunJobsAndCount(), 2);
+    Settle();
+  }
 }
 
 TEST_F(HousekeeperTest, AWriteDoesNotWaitForTheCheckpointsOfDeletedLogs) {
@@ -181,7 +217,7 @@ TEST_F(HousekeeperTest, ATruncationFollowsTheEarlierJobsOfItsLogButNotThoseOfOth
   other_->pending.truncate_from = end - 1;
   commit_.Schedule(other_);
   RunCommits();
-  while (threads_.back().RunOne()) RunCommits();
+  while (threads_[1].RunOne() || threads_[2].RunOne()) RunCommits();
   EXPECT_EQ(seen, end);
   EXPECT_EQ(other_->opened->end_index(), end - 1);
   EXPECT_EQ(wide_.front()->opened->start_offset(), Offset());
@@ -202,7 +238,7 @@ TEST_F(HousekeeperTest, AHungJobStallsOnlyItsOwnLog) {
   // Twice the size of the ring, whose checkpoints cannot finish.
   for (int i = 0; i < 800; ++i) {
     if (WriteNs(other_, 10'000) == INT64_MAX) {
-      while (threads_.back().RunOne()) RunCommits();
+      while (threads_[1].RunOne() || threads_[2].RunOne()) RunCommits();
     }
     ASSERT_FALSE(other_->waits) << i;
   }
