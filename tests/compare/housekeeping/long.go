@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -14,7 +15,6 @@ const (
 	longPartitions = 300
 	longRate       = 1000 // records of 1,000 bytes per second
 	windowSeconds  = 10
-	warmUpSeconds  = 60
 )
 
 // The latency of a record counts from the time when it was due.
@@ -47,6 +47,19 @@ func catchUpRepeatedly() {
 	}
 }
 
+// The floor: how long the disk itself makes a synced write wait.
+func longestBareSync() (longest time.Duration) {
+	file, page := must(os.CreateTemp(*directory, "floor")), make([]byte, 4096)
+	for end := time.Now().Add(*length); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+		began := time.Now()
+		must(file.WriteAt(page, 0))
+		check(file.Sync())
+		longest = max(longest, time.Since(began))
+	}
+	check(file.Close())
+	return longest
+}
+
 func printPercentiles(name string, latencies []time.Duration) {
 	slices.Sort(latencies)
 	at := func(permille int) float64 { return milliseconds(latencies[(len(latencies)-1)*permille/1000]) }
@@ -58,10 +71,13 @@ func long() {
 	producer := client(kgo.ProducerLinger(5 * time.Millisecond))
 	write(producer, "long", longPartitions, 1000)
 	go catchUpRepeatedly()
-	writeSteadily(producer, warmUpSeconds)
+	writeSteadily(producer, int(warmUp.Seconds()))
+	floor := make(chan time.Duration)
+	go func() { floor <- longestBareSync() }()
 	latencies := writeSteadily(producer, int(length.Seconds()))
 	for window := range slices.Chunk(latencies, windowSeconds*longRate) {
 		printPercentiles("window", window)
 	}
+	fmt.Printf("the longest bare sync meanwhile\t%f\n", milliseconds(<-floor))
 	printPercentiles("all", latencies)
 }

@@ -15,19 +15,21 @@ import (
 
 var (
 	address    = flag.String("addr", "", "a server")
+	directory  = flag.String("dir", "", "that contains the servers' data")
 	replicas   = flag.Int("replicas", 1, "of each partition")
 	partitions = flag.Int("partitions", 1000, "of the topic that needs housekeeping")
 	gigabytes  = flag.Int("gigabytes", 20, "that expire at once")
 	length     = flag.Duration("for", 20*time.Minute, "of the long run")
+	warmUp     = flag.Duration("warm", 5*time.Minute, "before the long run")
 	ctx        = context.Background()
 	admin      *kadm.Client
 )
 
 func main() {
 	flag.Parse()
-	mode := map[string]func(){"waits": waits, "large": large, "rounds": rounds, "long": long}[flag.Arg(0)]
+	mode := map[string]func(){"waits": waits, "large": large, "full": full, "rounds": rounds, "long": long}[flag.Arg(0)]
 	if mode == nil {
-		check(errors.New("usage: housekeeping [FLAG...] waits|large|rounds|long"))
+		check(errors.New("usage: housekeeping [FLAG...] waits|large|full|rounds|long"))
 	}
 	admin = kadm.NewClient(client())
 	admin.SetTimeoutMillis(120_000)

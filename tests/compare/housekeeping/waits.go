@@ -22,11 +22,14 @@ func bystander() *kgo.Client {
 	return producer
 }
 
-// Prints the longest wait of a producer of another topic.
+// Prints the longest wait of a producer of another topic, and the duration of the step.
 func beside(producer *kgo.Client, name string, step func()) {
 	var done atomic.Bool
+	var took time.Duration
 	go func() {
+		began := time.Now()
 		step()
+		took = time.Since(began)
 		time.Sleep(aftermath)
 		done.Store(true)
 	}()
@@ -36,7 +39,7 @@ func beside(producer *kgo.Client, name string, step func()) {
 		write(producer, "other", 1, 100)
 		longest = max(longest, time.Since(began))
 	}
-	fmt.Printf("%s\t%f\n", name, milliseconds(longest))
+	fmt.Printf("%s\t%f %f\n", name, milliseconds(longest), took.Seconds())
 }
 
 func ends(topic string) kadm.Offsets {
@@ -46,7 +49,7 @@ func ends(topic string) kadm.Offsets {
 }
 
 func expire(topic string) {
-	end, deadline := ends(topic)[topic], time.Now().Add(5*time.Minute)
+	end, deadline := ends(topic)[topic], time.Now().Add(patience)
 	alter(topic, "retention.ms", "1")
 	for left := true; left; time.Sleep(time.Second) {
 		left = false
@@ -73,10 +76,10 @@ func waits() {
 		touch()
 		alter("wide", "segment.ms", "600000")
 	})
-	beside(other, "are purged", func() { check(must(admin.DeleteRecords(ctx, ends("wide"))).Error()) })
+	beside(other, "are purged", removing("wide", func() { check(must(admin.DeleteRecords(ctx, ends("wide"))).Error()) }))
 	touch()
-	beside(other, "expire", func() { expire("wide") })
-	beside(other, "are deleted", func() { must(admin.DeleteTopic(ctx, "wide")) })
+	beside(other, "expire", removing("wide", func() { expire("wide") }))
+	beside(other, "are deleted", removing("wide", func() { must(admin.DeleteTopic(ctx, "wide")) }))
 }
 
 func large() {
