@@ -11,6 +11,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/container/flat_hash_map.h"
 #include "base/mutex.h"
 #include "base/types.h"
 
@@ -51,7 +52,7 @@ class BatchOrder {
   void End(const Key& key) CAIRN_REQUIRES(mutex_);
 
   base::Mutex mutex_;
-  std::map<Key, size_t> undecided_ CAIRN_GUARDED_BY(mutex_);
+  absl::flat_hash_map<Key, size_t> undecided_ CAIRN_GUARDED_BY(mutex_);
   std::map<Key, Rejected> rejected_ CAIRN_GUARDED_BY(mutex_);  // the oldest batch of each
   int64_t overflow_until_ns_ CAIRN_GUARDED_BY(mutex_) = INT64_MIN;
 };
