@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <csignal>
 #include <filesystem>
+#include <nlohmann/json.hpp>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -35,7 +36,8 @@ class StoredFormatsTest : public ::testing::Test {
   // Runs `check` on each sample in turn, because the clusters have the same ports.
   template <typename Check>
   void ForEachSample(Check check) {
-    for (const std::string release : {"format-2", "89a18b0", "0f2ad7f", "e129f99", "ef6cc6e"}) {
+    for (const std::string release :
+         {"format-2", "89a18b0", "0f2ad7f", "e129f99", "ef6cc6e", "31074d2"}) {
       SCOPED_TRACE(release);
       for (const auto& old : std::filesystem::directory_iterator(data_.path())) {
         std::filesystem::remove_all(old);
@@ -65,8 +67,9 @@ class StoredFormatsTest : public ::testing::Test {
   // yet how far the logs are committed, and shows less until it does.
   void ExpectAllTopics(const std::string& prefix, const std::string& address) {
     ASSERT_TRUE(Has(prefix + ".plain.jsonl"));
-    for (const std::string topic : {"default", "plain", "zstd", "lz4", "kafka", "old", "table",
-                                    "trimmed", "ledger", "recent", "jobs", "failed"}) {
+    for (const std::string topic :
+         {"default", "plain", "zstd", "lz4", "kafka", "old", "table", "trimmed", "ledger", "recent",
+          "jobs", "failed", "mails", "mailers-dead-letters"}) {
       std::string name = prefix;
       name.append(".").append(topic).append(".jsonl");
       if (!Has(name)) continue;  // the release did not have the feature
@@ -90,10 +93,12 @@ class StoredFormatsTest : public ::testing::Test {
       FinishedProcess now;
       EXPECT_TRUE(Await([&] {
         now = RunCommand(command);
+        const std::string then = ReadWholeFile(data_ / file);
         // Exports of 0.5 lack the finished jobs of the sample's queue.
-        return absl::StrReplaceAll(now.out,
-                                   {{"\n        start: 1\n        finished:\n          - \"2+2\"",
-                                     " {start: 1}"}}) == ReadWholeFile(data_ / file);
+        const std::string as_in_0_5 = absl::StrReplaceAll(
+            now.out,
+            {{"\n        start: 1\n        finished:\n          - \"2+2\"", " {start: 1}"}});
+        return now.out == then || as_in_0_5 == then;
       })) << file
           << ": " << now.out << now.err;
     };
@@ -107,6 +112,30 @@ class StoredFormatsTest : public ::testing::Test {
     const FinishedProcess jobs = RunCommand(Cairn(
         {"consume", "jobs", "--queue", "workers", "--follow", "--count", "2", "--addr", address}));
     EXPECT_EQ(SortedLines(jobs.out), SortedLines("again-2\nnew-5\n")) << jobs.err;
+  }
+
+  // A paused queue with a dead letter, a job that was delayed, and a new job.
+  void ExpectDeclaredQueue(const std::string& prefix, const std::string& address) {
+    if (!Has(prefix + ".queue.json")) return;
+    const auto then = nlohmann::json::parse(ReadWholeFile(data_ / (prefix + ".queue.json")));
+    nlohmann::json now;
+    ASSERT_TRUE(Await([&] {
+      const FinishedProcess described = RunCommand(
+          Cairn({"queue", "describe", "mailers", "--output", "json", "--addr", address}));
+      now = nlohmann::json::parse(described.out, nullptr, /*allow_exceptions=*/false);
+      return described.exit_code == 0;
+    }));
+    // The delayed job has become due since.
+    for (const char* field : {"lag", "dead_lettered", "paused", "settings"}) {
+      EXPECT_EQ(now[field], then[field]) << field;
+    }
+
+    const FinishedProcess resumed =
+        RunCommand(Cairn({"queue", "resume", "mailers", "--addr", address}));
+    ASSERT_EQ(resumed.exit_code, 0) << resumed.err;
+    const FinishedProcess jobs = RunCommand(Cairn(
+        {"consume", "mails", "--queue", "mailers", "--follow", "--count", "2", "--addr", address}));
+    EXPECT_EQ(SortedLines(jobs.out), SortedLines("late-1\nnew-4\n")) << jobs.err;
   }
 
   void ExpectIntact(const std::string& directory) {
@@ -128,6 +157,7 @@ TEST_F(StoredFormatsTest, ANodeAloneReadsWhatEachReleaseStored) {
     ExpectAllTopics("one", server.address());
     ExpectGroup("one", server.address());
     ExpectSchemasAndQueue("one", server.address());
+    ExpectDeclaredQueue("one", server.address());
     server.Signal(SIGTERM);
     EXPECT_EQ(server.Wait(), 0) << server.events();
     ExpectIntact("one");
@@ -201,8 +231,8 @@ TEST_F(StoredFormatsTest, TheBackupOfEachReleaseIsRestored) {
         Cairn({"restore", "--copy", "--from", data_ / "one.backup", "--addr", server.address()}));
     ASSERT_EQ(restored.exit_code, 0) << restored.err;
     // The backup has the topics plain, kafka, table and ledger.
-    for (const std::string topic :
-         {"default", "zstd", "lz4", "old", "trimmed", "recent", "jobs", "failed"}) {
+    for (const std::string topic : {"default", "zstd", "lz4", "old", "trimmed", "recent", "jobs",
+                                    "failed", "mails", "mailers-dead-letters"}) {
       std::filesystem::remove(data_ / ("one." + topic + ".jsonl"));
     }
     ExpectAllTopics("one", server.address());
@@ -223,6 +253,7 @@ TEST_F(StoredFormatsTest, AClusterOfThreeReadsWhatEachReleaseStored) {
     for (const ServerProcess* node : {&a, &b, &c}) ExpectAllTopics("three", node->address());
     ExpectGroup("three", a.address());
     ExpectSchemasAndQueue("three", a.address());
+    ExpectDeclaredQueue("three", a.address());
     for (ServerProcess* node : {&a, &b, &c}) node->Kill();
     for (const char* directory : {"a", "b", "c"}) ExpectIntact(directory);
   });
