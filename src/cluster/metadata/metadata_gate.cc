@@ -89,6 +89,10 @@ bool MetadataGate::frozen() const {
   return replica != nullptr && replica->closed();
 }
 
+bool MetadataGate::misses_changes() const {
+  return frozen() || dependencies_.peers->NeedsRelay(dependencies_.find_controller());
+}
+
 void MetadataGate::Confirm(Done done) {
   scope_.Post([this, posted = std::move(done)]() mutable {
     queued_.push_back(std::move(posted));
@@ -104,7 +108,7 @@ void MetadataGate::BeginBarrier() {
   if (IsCurrentAlone(*view)) return Finish(view);
   asked_ = NodeToAsk(view->metadata);
   if (asked_ == NodeId()) return Retry(absl::UnavailableError("it knows no controller"));
-  dependencies_.peers->Call<calls::FindMetadataEnd>(
+  dependencies_.peers->CallOrRelay<calls::FindMetadataEnd>(
       asked_, {}, scope_.Bind([this](const absl::StatusOr<MetadataEnd>& end) {
         if (end.ok()) return AwaitApplied(end->offset);
         if (!absl::IsUnimplemented(end.status())) return Retry(end.status());
@@ -130,25 +134,31 @@ bool MetadataGate::IsCurrentAlone(const MetadataView& view) const {
 NodeId MetadataGate::NodeToAsk(const Metadata& metadata) const {
   const auto replica = dependencies_.controller->shared_replica();
   if (replica == nullptr) return {};
-  if (!replica->closed()) return replica->leader();
+  if (!replica->closed()) return dependencies_.find_controller();
   if (failure_.ok() && asked_ != NodeId()) return asked_;
   const auto next = std::find_if(metadata.nodes.upper_bound(asked_), metadata.nodes.end(),
                                  [](const auto& node) { return node.second.may_connect(); });
   return next == metadata.nodes.end() ? NodeId() : next->first;
 }
 
+bool MetadataGate::Follows() const {
+  const auto replica = dependencies_.controller->shared_replica();
+  return replica != nullptr && !replica->closed() && replica->leader() == asked_ &&
+         !dependencies_.peers->NeedsRelay(asked_);
+}
+
 void MetadataGate::AwaitApplied(Offset end) {
   scope_.WaitUntil(
-      kAppliedPolling, [this, end] { return newest()->applied >= end || frozen(); },
+      kAppliedPolling, [this, end] { return newest()->applied >= end || !Follows(); },
       [this, end](bool /*holds*/) {
         if (const View view = newest(); view->applied >= end) return Finish(view);
-        if (frozen()) return Fetch(std::make_shared<MetadataView>(), Index(1), end);
+        if (!Follows()) return Fetch(std::make_shared<MetadataView>(), Index(1), end);
         Retry(absl::UnavailableError("its metadata is behind"));
       });
 }
 
 void MetadataGate::Fetch(const std::shared_ptr<MetadataView>& copy, Index from, Offset end) {
-  dependencies_.peers->Call<calls::Entries>(
+  dependencies_.peers->CallOrRelay<calls::Entries>(
       asked_,
       {.group = kControllerGroup,
        .from = from,

@@ -1,6 +1,7 @@
 // MetadataGate: keeps a node from acting on outdated metadata (docs/adr/0062). It has two rules:
 //
-//   1. A node that starts uses passwords, policies, ACLs and queue settings only after it has caught up once.
+//   1. A node that starts describes topics, serves Kafka clients, and uses passwords, policies, ACLs
+//      and queue settings only after it has caught up once.
 //   2. An irreversible action first chooses what to delete, and then confirms its settings.
 //
 // The gate writes nothing to disk. Thread-safe, except the marked functions.
@@ -33,6 +34,7 @@ class MetadataGate {
     Controller* controller;
     Peers* peers;
     std::function<NodeId()> self;
+    std::function<NodeId()> find_controller;  // as NodeCore::ControllerToCall
   };
   using View = std::shared_ptr<const MetadataView>;
 
@@ -45,6 +47,8 @@ class MetadataGate {
   bool caught_up() const { return dependencies_.controller->informed(); }
   // Errors: UNAVAILABLE with NOT_LEADER, which clients retry.
   absl::Status CheckCaughtUp() const;
+  // The time since the node has opened its data directory.
+  int64_t running_ms() const { return NowMs() - created_ms_; }
 
   // Notes the topics that the node's own log has changed since its snapshot. Call it at the start.
   void NoteChanges(const Metadata& snapshot, const Metadata& with_log);
@@ -53,10 +57,14 @@ class MetadataGate {
 
   // ---- rule 2 ----
 
-  // The metadata by which to choose. It is newer than the node's own while that is frozen.
+  // The metadata by which to choose. It is newer than the node's own while that is frozen, or cut
+  // off from the controller.
   View newest() const;
   // True while the local replica of the metadata is closed, for example on a full disk.
   bool frozen() const;
+  // True while only a barrier tells the node of changes: it is frozen, or reaches the controller
+  // only through a peer.
+  bool misses_changes() const;
 
   // Calls `done`, on the controller's loop, with metadata that includes every change committed
   // before this call. Concurrent calls share a read barrier. Waits for a controller without a
@@ -81,6 +89,8 @@ class MetadataGate {
   void BeginBarrier();
   bool IsCurrentAlone(const MetadataView& view) const;
   NodeId NodeToAsk(const Metadata& metadata) const;
+  // False while the local replica gets no entries from the controller that was asked.
+  bool Follows() const;
   void AwaitApplied(Offset end);
   // Replays the controller's log into `copy`, from index `from` until it reaches `end`.
   void Fetch(const std::shared_ptr<MetadataView>& copy, Index from, Offset end);
@@ -88,6 +98,7 @@ class MetadataGate {
   void Finish(const View& confirmed);
 
   const Dependencies dependencies_;
+  const int64_t created_ms_ = NowMs();
   env::Scope scope_;
   std::vector<Done> covered_;  // by the barrier that is under way
   std::vector<Done> queued_;   // came after it began

@@ -129,19 +129,34 @@ void Leadership::OnTransfer(const TransferRequest& request,
                                 base::reason::kNotLeader));
   }
   // A replica that has just returned gets a moment to catch up.
-  const auto in_sync = [this, hosted, to = request.to] {
-    return hosted->replica->SyncOf(to) != consensus::FollowerSync::kBehind &&
-           !core_.lags.HasDiskTrouble(to, core_.NowMs());
-  };
-  hosted->loop->Post([this, hosted, in_sync, to = request.to, then = std::move(done)]() mutable {
+  hosted->loop->Post([this, hosted, to = request.to, then = std::move(done)]() mutable {
     env::WaitUntil(
-        *hosted->loop, kTransferPolling, in_sync,
-        [this, hosted, to, respond = std::move(then)](bool ready) mutable {
-          if (ready) return BeginTransfer(hosted, to, std::move(respond));
-          respond(absl::FailedPreconditionError(base::StrCat(
-              "node ", to.value(), " is not in sync; it will take over once it has caught up")));
+        *hosted->loop, kTransferPolling,
+        [this, hosted, to] { return CheckSuccessor(*hosted->replica, to).ok(); },
+        [this, hosted, to, respond = std::move(then)](bool /*ready*/) mutable {
+          const absl::Status fit = CheckSuccessor(*hosted->replica, to);
+          if (!fit.ok()) return respond(fit);
+          BeginTransfer(hosted, to, std::move(respond));
         });
   });
+}
+
+absl::Status Leadership::CheckSuccessor(const consensus::RaftReplica& replica, NodeId to) const {
+  const bool is_behind = replica.SyncOf(to) == consensus::FollowerSync::kBehind;
+  if (is_behind || core_.lags.HasDiskTrouble(to, core_.NowMs())) {
+    return absl::FailedPreconditionError(base::StrCat(
+        "node ", to.value(), " is not in sync; it will take over once it has caught up"));
+  }
+
+  // RaftReplica::Transfer has the errors for a former leader, and for a transfer to itself.
+  if (!replica.is_leader() || to == core_.id()) return absl::OkStatus();
+  if (core_.answering.contacts()->MayLead(to, replica.Status().configuration)) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      base::StrCat("node ", to.value(),
+                   " is starting, or does not reach a majority of the replicas; it will take over "
+                   "once it can"));
 }
 
 void Leadership::BeginTransfer(const std::shared_ptr<const broker::HostedReplica>& hosted,

@@ -38,6 +38,8 @@ class Leadership {
   NodeId OtherReplica(GroupId group, const std::vector<NodeId>& replicas) const;
   void TransferGroup(GroupId group, NodeId to, LeaderDone done);
   void OnTransfer(const TransferRequest& request, absl::AnyInvocable<void(absl::Status)> done);
+  // On the replica's loop.
+  absl::Status CheckSuccessor(const consensus::RaftReplica& replica, NodeId to) const;
   void BeginTransfer(const std::shared_ptr<const broker::HostedReplica>& hosted, NodeId to,
                      absl::AnyInvocable<void(absl::Status)> done) const;  // on the replica's loop
   void OnMembers(GroupId group, absl::AnyInvocable<void(absl::StatusOr<GroupMembers>)> done);

@@ -185,7 +185,8 @@ absl::Status Node::Start() {
                                  .loop = &core_.loop(),
                                  .controller = core_.controller.get(),
                                  .peers = &core_.peers,
-                                 .self = [this] { return core_.id(); }});
+                                 .self = [this] { return core_.id(); },
+                                 .find_controller = [this] { return core_.ControllerToCall(); }});
   retention_->Start();
   CAIRN_RETURN_IF_ERROR(joining_->EnterCluster());
   if (core_.dependencies.membership != nullptr) {

@@ -163,9 +163,11 @@ class Node final : public broker::Broker {
   NodeId LeaderOf(GroupId group) const { return core_.LeaderOf(group); }
   GroupLeadership LeadershipOf(GroupId group) const { return core_.LeadershipOf(group); }
   std::string AddressOf(NodeId node) const { return core_.AddressOf(node); }
-  // Whether the other node answers this one.
+  // Whether the other node answers this one or one of its peers.
   bool Answers(NodeId node) const { return core_.answering.Has(node); }
-  // As Answers, but false for silent nodes even while this node hears no majority.
+  // Whether it has done so within AnsweringNodes::kRecentlyLostMs.
+  bool AnsweredRecently(NodeId node) const { return core_.answering.HadRecently(node); }
+  // Whether the other node answers this one itself, even while this node hears no majority.
   bool Hears(NodeId node) const { return core_.answering.Hears(node); }
   // True while too many of the controller's voters are silent for it to be elected.
   bool LacksMajority() const { return !core_.answering.missing_voters().empty(); }
@@ -199,12 +201,12 @@ class Node final : public broker::Broker {
     core_.SetArchiveReads(std::move(reads));
   }
   std::shared_ptr<ArchiveReads> archive_reads() const { return core_.archive_reads(); }
-  // As Peers::Call. Errors: also UNAVAILABLE with SHUTTING_DOWN.
+  // As Peers::CallOrRelay. Errors: also UNAVAILABLE with SHUTTING_DOWN.
   template <typename Method>
   void CallPeer(NodeId node, typename Method::Request request, PeerDone<Method> done,
                 int64_t timeout_ns) {
     if (absl::Status status = core_.CheckRunning(); !status.ok()) return done(std::move(status));
-    core_.peers.Call<Method>(node, std::move(request), std::move(done), timeout_ns);
+    core_.peers.CallOrRelay<Method>(node, std::move(request), std::move(done), timeout_ns);
   }
 
  private:

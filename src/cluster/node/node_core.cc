@@ -60,7 +60,14 @@ NodeCore::NodeCore(NodeDependencies given, NodeOptions node_options)
                const NodeId leader = LeaderOf(group);
                if (leader.value() == 0) return NoLeader(group);
                return leader;
-             }}) {}
+             },
+             .find_relay = [this](NodeId node) { return answering.RelayFor(node); },
+             .admits =
+                 [this](NodeId node) {
+                   const auto view = metadata();
+                   const NodeInfo* const known = view->metadata.FindNode(node);
+                   return !lost.contains(node) && (known == nullptr || known->may_connect());
+                 }}) {}
 
 NodeCore::~NodeCore() = default;
 
@@ -78,6 +85,14 @@ NodeId NodeCore::LeaderOf(GroupId group) const {
     if (leader.value() != 0) return leader;
   }
   return leaders.Find(group).leader;
+}
+
+NodeId NodeCore::ControllerToCall() const {
+  if (!member) return {};
+  // A standby keeps its leader until it hears another one.
+  const consensus::RaftReplica& replica = controller->replica();
+  const NodeId reported = answering.contacts()->ReportedController(replica.published_term());
+  return reported != NodeId() && reported != id() ? reported : replica.leader();
 }
 
 void NodeCore::Wake() {

@@ -86,6 +86,8 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
 
   // The leader of a partition's Raft group.
   GroupLeadership LeadershipOf(GroupId group) const;
+  // The newest controller that this node or one of its peers follows; 0: unknown.
+  NodeId ControllerToCall() const;
   const ReplicationSteps& replication_steps() const;
   std::string AddressOf(NodeId node) const;
   std::vector<NodeId> OtherMembers() const;

@@ -50,8 +50,12 @@ void PartitionRoutes::Forward(NodeId leader, GroupId group, log::Batch batch,
       };
   const bool transactional = batch.transaction.role != log::TransactionRole::kNone;
   ForwardedProduce produce{group, expected_offset, std::move(batch)};
-  if ((!produce.batch.sender.name.empty() || produce.batch.is_copy) &&
-      Supports(core_.metadata()->metadata, leader, feature::kForwardedSenders)) {
+  // Records must keep their order, so only markers may take a detour.
+  if (produce.batch.transaction.is_marker()) {
+    core_.peers.CallOrRelay<calls::ProduceTransactional>(leader, std::move(produce),
+                                                         std::move(answer));
+  } else if ((!produce.batch.sender.name.empty() || produce.batch.is_copy) &&
+             Supports(core_.metadata()->metadata, leader, feature::kForwardedSenders)) {
     core_.peers.Call<calls::ProduceWithSender>(leader, std::move(produce), std::move(answer));
   } else if (transactional) {
     core_.peers.Call<calls::ProduceTransactional>(leader, std::move(produce), std::move(answer));

@@ -9,6 +9,7 @@
 
 #include "cluster/archive/reference_codec.h"
 #include "cluster/membership/formation_messages.h"
+#include "cluster/peers/contacts.h"
 #include "cluster/peers/peer_call.h"
 #include "cluster/peers/peer_payloads.h"
 #include "cluster/peers/produce_codec.h"
@@ -108,6 +109,9 @@ using NoteLoss = PeerCall<35, LossNotice, NoPayload, 10'000>;
 using Form = PeerCall<34, FormRequest, FormAnswer, 2'000, PeerCallers::kAnyone>;
 // As Report. After an error, the sender reports all its groups.
 using ReportChanges = PeerCall<43, GroupChanges, NoPayload, 5'000>;
-// Method 15 is declared in groups/group_calls.h, and 40 to 42 in transactions/transaction_calls.h.
+// The nodes that the sender hears, to all of them.
+using Contacts = PeerCall<44, ContactReport, NoPayload, 5'000>;
+// Method 15 is declared in groups/group_calls.h, 40 to 42 in transactions/transaction_calls.h, and
+// 45 in relayed_call.h.
 
 }  // namespace cairn::cluster::calls

@@ -1,8 +1,11 @@
 #include "cluster/peers/peers.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "base/error_info.h"
 #include "base/strings.h"
+#include "cluster/peers/relayed_call.h"
 #include "cluster/plan/group_id.h"
 
 namespace cairn::cluster {
@@ -32,8 +35,45 @@ absl::Status Peers::AsNoLeader(GroupId group, const absl::Status& unanswered) {
                          base::reason::kNotLeader);
 }
 
+void Peers::CallThrough(NodeId relay, NodeId to, uint16_t method, const std::string& payload,
+                        int64_t timeout_ns, consensus::PeerTransport::CallDone done) const {
+  const auto timeout_ms = std::clamp<int64_t>(timeout_ns / 1'000'000, 1, UINT32_MAX);
+  const RelayedCall call{.origin = directory_.self(),
+                         .destination = to,
+                         .method = method,
+                         .timeout_ms = static_cast<uint32_t>(timeout_ms),
+                         .payload = payload};
+  transport_->Call(relay, RelayedCall::kMethod, call.Encode(), timeout_ns, std::move(done));
+}
+
+void Peers::AnswerRelayed(NodeId from, std::string payload,
+                          consensus::PeerResponder responder) const {
+  const absl::StatusOr<RelayedCall> call = RelayedCall::Decode(payload);
+  if (!call.ok()) return responder.Respond(call.status());
+
+  const bool has_arrived = call->destination == directory_.self();
+  // A call takes one detour at most, so it cannot circle.
+  const bool is_allowed = has_arrived ? directory_.admits(call->origin) : call->origin == from;
+  if (!is_allowed) {
+    return responder.Respond(absl::UnavailableError(
+        base::StrCat("this node takes no relayed call of node ", call->origin.value())));
+  }
+  if (has_arrived) {
+    return Answer(call->method, call->origin, std::string(call->payload), std::move(responder),
+                  /*is_member=*/true);
+  }
+  transport_->Call(call->destination, RelayedCall::kMethod, std::move(payload),
+                   int64_t{call->timeout_ms} * 1'000'000,
+                   [back = std::move(responder)](absl::StatusOr<std::string> answer) mutable {
+                     back.Respond(std::move(answer));
+                   });
+}
+
 void Peers::Answer(uint16_t method, NodeId from, std::string payload,
                    consensus::PeerResponder responder, bool is_member) const {
+  if (method == RelayedCall::kMethod && is_member && from != NodeId()) {
+    return AnswerRelayed(from, std::move(payload), std::move(responder));
+  }
   const Row* row = Find({method, 0});
   if (row == nullptr && !payload.empty()) row = Find({method, static_cast<uint8_t>(payload[0])});
   // Some components add their handlers only when this node becomes a member.

@@ -40,6 +40,10 @@ class Peers {
     std::function<NodeId()> self;
     // Errors: UNAVAILABLE with NOT_LEADER while the Raft group has no known leader.
     std::function<absl::StatusOr<NodeId>(GroupId)> find_leader;
+    // As AnsweringNodes::RelayFor.
+    std::function<NodeId(NodeId)> find_relay = [](NodeId) { return NodeId(); };
+    // False for a node whose own connections this node would reject.
+    std::function<bool(NodeId)> admits = [](NodeId) { return true; };
   };
   explicit Peers(Directory directory) : directory_(std::move(directory)) {}
 
@@ -110,6 +114,17 @@ class Peers {
     const auto& handler = *static_cast<const Handler<Method>*>(row->local.get());
     handler(to, std::move(request), std::move(done));
   }
+  // As Call, but through a peer while only that peer hears `to`. Such calls can overtake each
+  // other.
+  template <typename Method>
+  void CallOrRelay(NodeId to, typename Method::Request request, PeerDone<Method> done,
+                   int64_t timeout_ns = Method::kTimeoutNs) const {
+    const NodeId relay = directory_.find_relay(to);
+    if (relay == NodeId()) return Call<Method>(to, std::move(request), std::move(done), timeout_ns);
+    CallThrough(relay, to, Method::kMethod, Method::EncodeRequest(std::move(request)), timeout_ns,
+                Decoding<Method>(std::move(done)));
+  }
+  bool NeedsRelay(NodeId to) const { return directory_.find_relay(to) != NodeId(); }
   // Calls the leader of a Raft group. If that is unknown or becomes unreachable, the error is
   // UNAVAILABLE with NOT_LEADER, which clients retry.
   template <typename Method>
@@ -127,6 +142,11 @@ class Peers {
   void Notify(NodeId to, typename Method::Request request) const {
     Call<Method>(to, std::move(request), [](const typename Method::Result& /*result*/) {});
   }
+  // As Notify, on the path of CallOrRelay.
+  template <typename Method>
+  void NotifyOrRelay(NodeId to, typename Method::Request request) const {
+    CallOrRelay<Method>(to, std::move(request), [](const typename Method::Result& /*result*/) {});
+  }
   // Calls whichever node is at `address`, over a connection of its own.
   template <typename Method>
   void CallAddress(const std::string& address, typename Method::Request request,
@@ -135,6 +155,8 @@ class Peers {
                             Method::kTimeoutNs, Decoding<Method>(std::move(done)));
   }
 
+  // The error of CallLeader for a call that the group's leader did not answer.
+  static absl::Status AsNoLeader(GroupId group, const absl::Status& unanswered);
   static absl::Status StatusOf(const absl::Status& status) { return status; }
   template <typename Value>
   static absl::Status StatusOf(const absl::StatusOr<Value>& result) {
@@ -156,7 +178,9 @@ class Peers {
     };
   }
   static absl::Status NotAMember();
-  static absl::Status AsNoLeader(GroupId group, const absl::Status& unanswered);
+  void CallThrough(NodeId relay, NodeId to, uint16_t method, const std::string& payload,
+                   int64_t timeout_ns, consensus::PeerTransport::CallDone done) const;
+  void AnswerRelayed(NodeId from, std::string payload, consensus::PeerResponder responder) const;
   void Add(RowKey key, Row row);
   const Row* Find(RowKey key) const;  // rows are never removed
 

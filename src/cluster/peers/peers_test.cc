@@ -4,6 +4,7 @@
 
 #include "base/error_info.h"
 #include "cluster/peers/peer_calls.h"
+#include "cluster/peers/relayed_call.h"
 #include "env/sim/sim_executor.h"
 
 namespace cairn::cluster {
@@ -28,6 +29,7 @@ using Increment = PeerCall<60, Sum, Sum, 1'000>;
 using OldIncrement = PeerCall<60, OldSum, OldSum, 1'000>;
 
 constexpr NodeId kSelf{1};
+constexpr NodeId kRemoved{9};
 
 class PeersTest : public testing::Test {
  protected:
@@ -63,7 +65,9 @@ class PeersTest : public testing::Test {
   env::SimExecutor executor_{clock_};
   env::Scope scope_{executor_};
   absl::StatusOr<NodeId> leader_ = kSelf;
-  Peers peers_{{.self = [] { return kSelf; }, .find_leader = [this](GroupId) { return leader_; }}};
+  Peers peers_{{.self = [] { return kSelf; },
+                .find_leader = [this](GroupId) { return leader_; },
+                .admits = [](NodeId node) { return node != kRemoved; }}};
 };
 
 TEST_F(PeersTest, ANewCallIsOneDeclarationAndOneHandler) {
@@ -123,6 +127,24 @@ TEST_F(PeersTest, ANodeThatIsNoMemberYetDoesNotLookLikeAnOlderVersion) {
   EXPECT_TRUE(absl::IsUnavailable(Receive(calls::Join::kMethod, NodeId(0), false).status()));
   EXPECT_TRUE(absl::IsUnavailable(Receive(calls::Report::kMethod, NodeId(2), false).status()));
   EXPECT_TRUE(absl::IsUnimplemented(Receive(calls::Report::kMethod, NodeId(2), true).status()));
+}
+
+TEST_F(PeersTest, ARelayedCallArrivesWithItsOrigin) {
+  const std::string payload = Increment::EncodeRequest({Offset(41)});
+  RelayedCall call{.origin = NodeId(3), .destination = kSelf, .method = 60, .payload = payload};
+  const auto relay = [&] { return Receive(RelayedCall::kMethod, NodeId(2), true, call.Encode()); };
+  EXPECT_EQ(Increment::DecodeResult(relay()).value().from.value(), NodeId(3));
+  EXPECT_TRUE(
+      absl::IsUnavailable(Receive(RelayedCall::kMethod, NodeId(2), false, call.Encode()).status()));
+  EXPECT_TRUE(
+      absl::IsInvalidArgument(Receive(RelayedCall::kMethod, NodeId(2), true, "x").status()));
+
+  call.origin = kRemoved;
+  EXPECT_TRUE(absl::IsUnavailable(relay().status()));
+  call.destination = NodeId(4);
+  EXPECT_TRUE(absl::IsUnavailable(relay().status())) << "a second detour";
+  call.method = RelayedCall::kMethod;
+  EXPECT_TRUE(absl::IsInvalidArgument(relay().status()));
 }
 
 // The payloads of release 0.3 had plain 64-bit integers in the place of these ids.

@@ -27,7 +27,7 @@ struct Feature {
   int32_t level;
   std::string_view name;  // completes "which does not support ..."
 };
-inline constexpr int32_t kNewestFeatureLevel = 6;
+inline constexpr int32_t kNewestFeatureLevel = 7;
 // The controller waits this long before it commits a level: nodes may still be joining.
 inline constexpr int64_t kFeatureLevelDelayMs = 60'000;
 
@@ -75,6 +75,7 @@ inline constexpr Feature kConcurrentArchiveDeletion{6, "deleting archived object
 inline constexpr Feature kRetiredRecoveries{6, "retiring completed recoveries"};
 inline constexpr Feature kLossGaps{6, "a gap after an accepted loss"};
 inline constexpr Feature kMirrorScopes{6, "stored scopes of mirrors"};
+inline constexpr Feature kContacts{7, "contact reports and relayed calls"};
 }  // namespace feature
 
 // The feature with the higher level; `a` if the levels are equal.

@@ -22,6 +22,7 @@ class Planner {
 
   StepPlan Plan() {
     if (target_.voters.empty()) return {};  // the topic is gone: its nodes drop their replicas
+    if (auto step = LeaveStartingNode()) return Do(*step);
     if (!view_.may_change) {
       Note("the last leader or membership change is not committed yet");
       return Wait();
@@ -185,7 +186,7 @@ class Planner {
     for (const NodeId node : target_.voters) {
       const MemberView view = ViewOf(node);
       if (node == view_.leader || !now_.IsVoter(node) || !view.keeps_up()) continue;
-      if (view.offered_lead || view.reachable_for_ms < stable_ms) continue;
+      if (view.offered_lead || view.unfit_to_lead || view.reachable_for_ms < stable_ms) continue;
       const std::tuple cost(node != target_.preferred_leader, *view.lag_entries);
       if (best.has_value() && cost >= best_cost) continue;
       best = node;
@@ -193,6 +194,14 @@ class Planner {
     }
     if (!best.has_value()) return std::nullopt;
     return MembershipStep{Kind::kTransfer, *best, now_};
+  }
+
+  // A node that has not caught up with the metadata serves no Kafka client.
+  std::optional<MembershipStep> LeaveStartingNode() const {
+    const auto own = view_.members.find(view_.leader);
+    const bool is_starting = own != view_.members.end() && own->second.unfit_to_lead;
+    if (!is_starting || !MajorityKeepsUp()) return std::nullopt;
+    return ChooseSuccessor(0);
   }
 
   // Otherwise the next record of an idle partition would be rejected.
@@ -224,6 +233,8 @@ class Planner {
       Note(who + "has not caught up");
     } else if (!MajorityKeepsUp()) {
       Note(who + "will take over once a majority of the replicas is in sync");
+    } else if (view.unfit_to_lead) {
+      Note(who + "is starting, or does not reach a majority of the replicas");
     } else if (view.offered_lead) {
       Note(who + "has not taken over; the transfer will be repeated");
     } else if (view.reachable_for_ms < kPreferredLeaderStableMs) {

@@ -30,6 +30,9 @@ GroupView ViewOfLedGroup(const GroupKeeper& keeper, GroupId group,
         compacted && !reachability.empty.Has(group, status.configuration_index, node);
     // The controller's group writes to space that is reserved for it.
     member.disk_trouble = group != kControllerGroup && reachability.disk_trouble.contains(node);
+    member.unfit_to_lead = node == keeper.self
+                               ? keeper.is_starting
+                               : !reachability.contacts->MayLead(node, status.configuration);
     const auto follower = status.followers.find(node);
     if (node == keeper.self) {
       member.lag_entries = 0;
@@ -68,16 +71,16 @@ bool IsAtTarget(const GroupView& view, const GroupTarget& target) {
          view.members.size() == target.voters.size() &&
          std::ranges::all_of(target.voters, is_voter) &&
          (preferred == view.members.end() || preferred->first == view.leader ||
-          !preferred->second.reachable);
+          !preferred->second.reachable || preferred->second.unfit_to_lead);
 }
 
 }  // namespace
 
 bool GroupKeeper::JudgesLike(const GroupKeeper& other) const {
   const auto inputs = [](const GroupKeeper& of) {
-    return std::tie(of.informed, of.knows_preferred_leaders, of.records_voters,
+    return std::tie(of.informed, of.is_starting, of.knows_preferred_leaders, of.records_voters,
                     of.reachability->since_ms, of.reachability->damaged,
-                    of.reachability->disk_trouble);
+                    of.reachability->disk_trouble, of.reachability->contacts);
   };
   return inputs(*this) == inputs(other);
 }
@@ -106,6 +109,8 @@ void GroupKeeper::KeepPartition(consensus::RaftReplica& replica, const Topic& to
   replica.NoteFullDisks(reachability->disk_trouble);
   const consensus::ReplicaStatus status = replica.Status();
   GroupTarget target = TargetOf(partition, status.configuration);
+  // The replicas in its metadata may be outdated, and any voter will do as a successor.
+  if (is_starting) target.voters = VotersOf(status.configuration);
   if (!knows_preferred_leaders) target.preferred_leader = NodeId();
   const GroupView& view = kept.views[group] =
       ViewOfLedGroup(*this, group, status, target, broker::MayLackRecords(topic.settings));

@@ -11,6 +11,7 @@
 #include <set>
 #include <vector>
 
+#include "cluster/peers/contacts.h"
 #include "cluster/plan/group_report.h"
 #include "cluster/plan/next_step.h"
 #include "cluster/plan/recovery_commands.h"
@@ -26,6 +27,7 @@ struct Reachability {
   std::map<GroupId, std::set<NodeId>> damaged;
   std::set<NodeId> disk_trouble;
   EmptyNodes empty;
+  std::shared_ptr<const Contacts> contacts = std::make_shared<Contacts>();
 
   MemberView ViewOf(NodeId node, int64_t now_ms) const;
 };
@@ -42,7 +44,8 @@ struct GroupKeeper {
   const ReplicationSteps* steps;
   NodeId self;
   int64_t now_ms;
-  bool informed = true;  // the targets are at least as new as any target before a restart
+  bool informed = true;      // the targets are at least as new as any target before a restart
+  bool is_starting = false;  // the node has not caught up with the metadata yet
   // Without a controller the node may miss a new preferred leader, and would hand leadership back
   // each time that it gets it.
   bool knows_preferred_leaders = true;

@@ -55,6 +55,10 @@ void Supervisor::Start() {
   peers.Listen<calls::Lagging>(scope_, [this](NodeId from, const LagReport& report) {
     dependencies_.lags->Take(from, report, NowMs());
   });
+  peers.Listen<calls::Contacts>(scope_, [this](NodeId from, ContactReport report) {
+    const bool has_changed = contacts_.Take(from, std::move(report), NowMs());
+    if (has_changed) LookWhoAnswers(dependencies_.controller->view()->metadata, NowMs());
+  });
   peers.Serve<calls::Probe>(
       [](NodeId, const std::string&, auto respond) { respond(absl::OkStatus()); });
   scope_.Post([this] {
@@ -113,6 +117,7 @@ void Supervisor::Tick() {
   was_controller_ = controller;
   observed_.wall_ms = dependencies_.clock->WallMs();
   LookWhoAnswers(view->metadata, now_ms);
+  AnnounceContacts(view->metadata, now_ms);
   if (controller) {
     ForgetDeletedGroups(view->metadata, now_ms);
     JudgeSlowDisks(observed_, now_ms);
@@ -123,7 +128,7 @@ void Supervisor::Tick() {
   // The controller must know the size of a log before it can move it.
   SendRoom(now_ms);
   KeepPartitions(view, now_ms);
-  AnnounceLeads(view->metadata, now_ms);
+  AnnounceLeads(now_ms);
   if (now_ms - tidied_ms_ >= kTidyEveryMs) {
     tidied_ms_ = now_ms;
     disk_trouble_ = dependencies_.disk_trouble();
@@ -195,9 +200,14 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
     looked->since_ms[id] = before == reachability_->since_ms.end() ? now_ms : before->second;
     seen.reachable_since_ms = looked->since_ms[id];
   }
-  dependencies_.answering->Update(
-      members, std::move(answering),
-      MissingMajority(dependencies_.controller->replica().Status().configuration, silent));
+  const consensus::Configuration voters =
+      dependencies_.controller->replica().Status().configuration;
+  PublishAnswering(metadata,
+                   {.members = members,
+                    .heard = std::move(answering),
+                    .missing_voters = MissingMajority(voters, silent)},
+                   now_ms);
+  looked->contacts = dependencies_.answering->contacts();
   ForgetDamage(now_ms);
   std::erase_if(observed_.unreached, [&](const auto& said) {
     return said.second.empty() || now_ms - reach_said_ms_[said.first] > kReachFreshMs;
@@ -382,7 +392,7 @@ void Supervisor::OnLeading(GroupId group, Term term) {
 
 // Leaders announce their groups to nodes without a replica. They do so after each change, and
 // repeat it now and then for nodes that missed it.
-void Supervisor::AnnounceLeads(const Metadata& metadata, int64_t now_ms) {
+void Supervisor::AnnounceLeads(int64_t now_ms) {
   if (now_ms - announced_ms_ >= kAnnounceEveryMs) {
     announced_ms_ = now_ms;
     led_.clear();
@@ -393,9 +403,8 @@ void Supervisor::AnnounceLeads(const Metadata& metadata, int64_t now_ms) {
     }
   }
   if (led_.empty()) return;
-  for (const auto& [id, node] : metadata.nodes) {
-    if (id == dependencies_.self || !reachability_->since_ms.contains(id)) continue;
-    dependencies_.peers->Notify<calls::Leads>(id, led_);
+  for (const NodeId node : Recipients()) {
+    if (node != dependencies_.self) dependencies_.peers->NotifyOrRelay<calls::Leads>(node, led_);
   }
   led_.clear();
 }

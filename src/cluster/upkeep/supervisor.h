@@ -19,6 +19,7 @@
 #include "cluster/metadata/controller.h"
 #include "cluster/metadata/metadata_gate.h"
 #include "cluster/peers/answering_nodes.h"
+#include "cluster/peers/contacts.h"
 #include "cluster/peers/peer_payloads.h"
 #include "cluster/peers/peers.h"
 #include "cluster/peers/reach_watch.h"
@@ -110,6 +111,11 @@ class Supervisor {
   void LookWhoIsUnwanted(const Metadata& metadata, int64_t now_ms);
   void Tick();
   void LookWhoAnswers(const Metadata& metadata, int64_t now_ms);
+  // Adds what the peers report to the node's own observation, and publishes both.
+  void PublishAnswering(const Metadata& metadata, AnsweringNodes::Observation seen, int64_t now_ms);
+  void AnnounceContacts(const Metadata& metadata, int64_t now_ms);
+  // The nodes that answer, directly or through a peer.
+  std::set<NodeId> Recipients() const;
   void KeepPartitions(const std::shared_ptr<const MetadataView>& view, int64_t now_ms);
   void KeepController(const Metadata& metadata, int64_t now_ms);
   GroupKeeper Keeper(int64_t now_ms) const;
@@ -139,7 +145,7 @@ class Supervisor {
   void SendRoom(int64_t now_ms);
   void SendReach(const Metadata& metadata);
   void Reconcile(const MetadataView& view, int64_t now_ms);
-  void AnnounceLeads(const Metadata& metadata, int64_t now_ms);
+  void AnnounceLeads(int64_t now_ms);
   void AnnounceLags(bool has_changed);
 
   Dependencies dependencies_;
@@ -183,6 +189,10 @@ class Supervisor {
   std::map<NodeId, int64_t> reach_said_ms_;  // of Observed::unreached
   std::vector<LedGroup> led_;                // to be announced
   int64_t announced_ms_ = 0;
+  ContactTable contacts_;
+  std::map<NodeId, NodeId> relays_;  // as in AnsweringNodes::Observation
+  ContactReport announced_contacts_;
+  int64_t announced_contacts_ms_ = 0;
   bool disk_trouble_ = false;
   LagReport announced_lags_;
   int64_t announced_lags_ms_ = 0;

@@ -32,8 +32,8 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
   GroupKeeper keeper = Keeper(now_ms);
   // Until the node is informed, its metadata may be old and ask for members that were removed.
   const auto controller = dependencies_.controller->shared_replica();
-  keeper.informed =
-      controller != nullptr && controller->knows_end() && dependencies_.gate->caught_up();
+  keeper.is_starting = !dependencies_.gate->caught_up();
+  keeper.informed = controller != nullptr && controller->knows_end() && !keeper.is_starting;
   const NodeId source = controller == nullptr ? NodeId() : controller->leader();
   keeper.knows_preferred_leaders =
       source == dependencies_.self || reachability_->ViewOf(source, now_ms).reachable;
@@ -210,9 +210,9 @@ void Supervisor::AnnounceLags(bool has_changed) {
   announced_lags_.disk_trouble = disk_trouble_;
   announced_lags_ms_ = now_ms;
   const auto view = dependencies_.controller->view();
-  for (const auto& [node, since_ms] : reachability_->since_ms) {
+  for (const NodeId node : Recipients()) {
     if (!Supports(view->metadata, node, feature::kLagReports)) continue;
-    dependencies_.peers->Notify<calls::Lagging>(node, announced_lags_);
+    dependencies_.peers->NotifyOrRelay<calls::Lagging>(node, announced_lags_);
   }
 }
 

@@ -18,7 +18,10 @@ namespace {
 // Nodes 1 to 3 vote for the controller. Node 4 has the only replica of "t".
 class MetadataGateTest : public SimClusterTest {
  protected:
-  MetadataGateTest() : SimClusterTest(1, 4) { world_.archives = true; }
+  MetadataGateTest() : SimClusterTest(1, 4) {
+    world_.archives = true;
+    cluster_.machine(1).SetVersion("0.6.0");
+  }
 
   void SetUp() override {
     ASSERT_NO_FATAL_FAILURE(SimClusterTest::SetUp());
@@ -57,7 +60,7 @@ class MetadataGateTest : public SimClusterTest {
     for (int i = 0; i < 16; ++i) Change(cluster::ChangeSettings());
     Pass(1);
   }
-  // The other nodes still confirm its clock.
+  // The other nodes still confirm its clock, but relay no barrier while one runs release 0.6.
   void CutOff() {
     const auto controller = cluster_.MachineOf(holder().node().LeaderOf(cluster::kControllerGroup));
     world_.network.CutBoth(holder().host(), cluster_.machine(controller.value()).host());
@@ -93,6 +96,24 @@ TEST_F(MetadataGateTest, ALiftedRetentionRemovesNothingFromDiskOrArchive) {
   Pass(90);
   EXPECT_GT(disk_start(), Offset());
   EXPECT_FALSE(HasFirstObject());
+}
+
+class RelayedBarrierTest : public MetadataGateTest {
+ protected:
+  RelayedBarrierTest() { cluster_.machine(1).SetVersion("0.7.0"); }
+};
+
+TEST_F(RelayedBarrierTest, ALiftedRetentionRemovesNothingAndNothingWaits) {
+  Place("t", {.retention_ms = 10'000});
+  CutOff();
+  Alter({.retention_ms = -1});
+  for (int i = 0; i < 3; ++i) {
+    Produce(5);
+    Pass(40);
+  }
+  EXPECT_LT(holder().node().gate().waiting_ms(), 5'000);
+  EXPECT_EQ(disk_start(), Offset());
+  EXPECT_TRUE(HasFirstObject());
 }
 
 TEST_F(MetadataGateTest, ALiftedLocalRetentionTrimsNothing) {
