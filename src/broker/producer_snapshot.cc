@@ -33,6 +33,7 @@ absl::Status ReadBatches(const log::Log& log, int64_t now_ms, LoadedProducers& l
         std::from_chars(text.data(), text.data() + text.size(), end);
       }
       if (Offset(end) <= from) return entries.status();
+      loaded.states.NoteMissingBatches();
       loaded.transactions.NoteDamage(from, Offset(end));
       from = Offset(end);
       continue;
@@ -85,6 +86,7 @@ absl::StatusOr<LoadedProducers> LoadProducers(env::FileSystem& fs, const log::Lo
                                               int64_t now_ms) {
   LoadedProducers loaded;
   loaded.end = log.start_offset();
+  if (loaded.end != Offset()) loaded.states.NoteMissingBatches();  // unless a snapshot has them
   const auto bytes = env::ReadChecksummedFile(fs, env::JoinPath(log.options().directory, kFileName),
                                               kMaxFileBytes);
   if (bytes.ok()) {

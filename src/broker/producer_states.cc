@@ -1,6 +1,7 @@
 #include "broker/producer_states.h"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "base/check.h"
@@ -12,17 +13,23 @@ namespace {
 
 // A window is cut when it is this much too long, so that not every batch moves the others.
 constexpr size_t kWindowSlack = 64;
+// Half the circle of sequences. Any further back, a sequence counts as ahead.
+constexpr uint32_t kMaxRunRecords = 0x40000000;
 
 // Sequences wrap from 2^31-1 to 0.
 int32_t Advance(int32_t sequence, uint32_t count) {
   return static_cast<int32_t>((static_cast<uint32_t>(sequence) + count) & 0x7fffffff);
 }
 
+// The number of sequences in [from, to).
+uint32_t Distance(int32_t from, int32_t to) {
+  return (static_cast<uint32_t>(to) - static_cast<uint32_t>(from)) & 0x7fffffff;
+}
+
 // Whether `sequence` was given out before `expected`: less than half the circle behind it.
 bool IsBefore(int32_t sequence, int32_t expected) {
-  const uint32_t behind =
-      (static_cast<uint32_t>(expected) - static_cast<uint32_t>(sequence)) & 0x7fffffff;
-  return behind != 0 && behind < 0x40000000;
+  const uint32_t behind = Distance(sequence, expected);
+  return behind != 0 && behind < kMaxRunRecords;
 }
 
 absl::Status OutOfOrder(const log::Batch& batch, int32_t expected) {
@@ -35,23 +42,25 @@ absl::Status OutOfOrder(const log::Batch& batch, int32_t expected) {
        {"sequence", base::StrCat(batch.base_sequence)}});
 }
 
-// Of a producer that is not remembered.
-absl::Status CheckUnknown(const log::Batch& batch, std::optional<int16_t> forgotten_epoch) {
-  if (!forgotten_epoch) {
-    // One before it may be on its way still: it was refused while nobody led, and comes again.
-    const bool is_first = batch.base_sequence == 0 || batch.may_begin_anywhere;
-    return is_first ? absl::OkStatus() : OutOfOrder(batch, 0);
-  }
-  if (batch.producer_epoch > *forgotten_epoch) {
-    return batch.base_sequence == 0 ? absl::OkStatus() : OutOfOrder(batch, 0);
-  }
+absl::Status Overtaken(const log::Batch& batch, int32_t oldest, int32_t expected) {
+  return base::MakeError(
+      absl::StatusCode::kFailedPrecondition,
+      base::StrCat("producer ", batch.producer_id, " sent sequence ", batch.base_sequence,
+                   ", but the partition knows its batches only from sequence ", oldest,
+                   " on; an earlier batch cannot be stored after later ones"),
+      base::reason::kOutOfOrderSequence,
+      {{"expected_sequence", base::StrCat(expected)},
+       {"sequence", base::StrCat(batch.base_sequence)}});
+}
+
+absl::Status Forgotten(const log::Batch& batch, int16_t forgotten_epoch) {
   return base::MakeError(absl::StatusCode::kFailedPrecondition,
                          base::StrCat("the state of producer ", batch.producer_id,
-                                      " has expired after inactivity; earlier batches may or may "
-                                      "not be stored; send new batches with epoch ",
-                                      *forgotten_epoch + 1, " and sequence 0"),
+                                      " has expired; earlier batches may or may not be stored; "
+                                      "send new batches with epoch ",
+                                      forgotten_epoch + 1, " and sequence 0"),
                          base::reason::kUnknownProducer,
-                         {{"forgotten_epoch", base::StrCat(*forgotten_epoch)}});
+                         {{"forgotten_epoch", base::StrCat(forgotten_epoch)}});
 }
 
 // Whether a forgotten producer is treated as an unknown one. Within a transaction, a retry must
@@ -69,9 +78,7 @@ absl::StatusOr<std::optional<ProducerStates::Stored>> ProducerStates::Check(
     const log::Batch& batch, Transaction transaction) const {
   const auto it = producers_.find(batch.producer_id);
   if (it == producers_.end()) {
-    std::optional<int16_t> epoch = forgotten_.EpochOf(batch.producer_id);
-    if (epoch && MayResume(batch, *epoch, transaction)) epoch.reset();
-    if (absl::Status status = CheckUnknown(batch, epoch); !status.ok()) return status;
+    if (absl::Status status = CheckUnknown(batch, transaction); !status.ok()) return status;
     return std::nullopt;
   }
   const std::vector<Appended>& window = it->second.window;
@@ -99,19 +106,46 @@ absl::StatusOr<std::optional<ProducerStates::Stored>> ProducerStates::Check(
   if (same != window.end()) {
     return Stored{same->base_offset, same->base_offset + same->record_count};
   }
-  // A shorter window is all that there ever was, unless this replica has forgotten the beginning.
-  if (window.size() < kSilentWindow && IsBefore(batch.base_sequence, first->base_sequence) &&
-      forgotten_.EpochOf(batch.producer_id) >= last.epoch) {
-    return CheckUnknown(batch, last.epoch);
+  return RejectOutsideWindow(batch, it->second, *first);
+}
+
+absl::Status ProducerStates::CheckUnknown(const log::Batch& batch, Transaction transaction) const {
+  const std::optional<int16_t> forgotten_epoch = forgotten_.EpochOf(batch.producer_id);
+  const bool resumes = forgotten_epoch && MayResume(batch, *forgotten_epoch, transaction);
+  if (forgotten_epoch && !resumes && batch.producer_epoch <= *forgotten_epoch) {
+    return Forgotten(batch, *forgotten_epoch);
   }
-  if (window.size() >= kSilentWindow && IsBefore(batch.base_sequence, first->base_sequence)) {
+  if (batch.base_sequence == 0) return absl::OkStatus();
+
+  // Otherwise the earlier batches are still on their way, for example to a former leader.
+  const bool may_have_written =
+      forgotten_epoch ? resumes : misses_batches_ || !batch.is_newer_than_topic;
+  return may_have_written && batch.may_begin_anywhere ? absl::OkStatus() : OutOfOrder(batch, 0);
+}
+
+absl::Status ProducerStates::RejectOutsideWindow(const log::Batch& batch, const Producer& producer,
+                                                 const Appended& oldest) const {
+  const Appended& last = producer.window.back();
+  const int32_t expected = Advance(last.base_sequence, last.record_count);
+
+  const bool has_run = producer.committed > kSilentWindow && &oldest == &producer.window.front();
+  const uint64_t end_in_run =
+      uint64_t{Distance(oldest.base_sequence, batch.base_sequence)} + batch.record_count;
+  if (has_run && end_in_run <= oldest.record_count) {
     return base::MakeError(
         absl::StatusCode::kAlreadyExists,
         base::StrCat("sequence ", batch.base_sequence, " of producer ", batch.producer_id,
                      " is already stored; its offset is no longer known"),
         base::reason::kDuplicateSequence);
   }
-  return OutOfOrder(batch, expected);
+  if (!IsBefore(batch.base_sequence, oldest.base_sequence)) return OutOfOrder(batch, expected);
+
+  // Snapshots of releases before 0.7 have a full window without a run.
+  const bool may_be_stored = producer.window.size() >= kSilentWindow ||
+                             forgotten_.EpochOf(batch.producer_id) >= last.epoch;
+  // Java clients answer UNKNOWN_PRODUCER by sending the batch again with a new epoch.
+  if (may_be_stored && !batch.from_kafka) return Forgotten(batch, last.epoch);
+  return Overtaken(batch, oldest.base_sequence, expected);
 }
 
 std::optional<ProducerStates::Position> ProducerStates::PositionOf(int64_t producer) const {
@@ -173,16 +207,33 @@ void ProducerStates::Commit(const log::EntryHeader& header) {
   LetGo();
 }
 
-// Of what is committed.
+// Returns the run of stored sequences that ends with `next`. A transaction marker stores no
+// sequence: it repeats the last one, or has the one before 0.
+ProducerStates::Appended ProducerStates::Extend(Appended run, const Appended& next) {
+  const int32_t end = Advance(run.base_sequence, run.record_count);
+  const bool is_marker = next.record_count == 1 && Advance(next.base_sequence, 1) == end;
+  if (is_marker) return run;
+  const bool follows_first_marker = run.record_count == 1 && end == 0;
+  if (next.base_sequence != end || follows_first_marker) return next;
+
+  const uint64_t records = uint64_t{run.record_count} + next.record_count;
+  run.record_count = static_cast<uint32_t>(std::min<uint64_t>(records, kMaxRunRecords));
+  run.base_sequence = Advance(run.base_sequence, static_cast<uint32_t>(records - run.record_count));
+  return run;
+}
+
+// Keeps this many of the committed batches, after the run of the older ones.
 void ProducerStates::KeepLast(Producer& producer, size_t batches) {
-  if (producer.committed <= batches) return;
+  if (producer.committed <= batches + 1) return;
   const auto begin = producer.window.begin();
-  producer.window.erase(begin, begin + static_cast<std::ptrdiff_t>(producer.committed - batches));
+  const auto kept = begin + static_cast<std::ptrdiff_t>(producer.committed - batches);
+  *begin = std::accumulate(begin + 1, kept, *begin, Extend);
+  producer.window.erase(begin + 1, kept);
   // Without exceptions, shrink_to_fit does nothing.
   if (producer.window.capacity() > 2 * producer.window.size()) {
     producer.window = std::vector(producer.window);
   }
-  producer.committed = static_cast<uint32_t>(batches);
+  producer.committed = static_cast<uint32_t>(batches + 1);
 }
 
 void ProducerStates::MoveToRecent(Producer& producer, int64_t producer_id) {
@@ -263,7 +314,7 @@ void ProducerStates::Expire(int64_t now_ms, Memory memory) {
   for (auto& [id, producer] : producers_) {
     if (producer.active_ms == kActiveNow) producer.active_ms = now_ms;
     if (is_idle(producer, kIdleWindowMs)) KeepLast(producer, kShortWindow);
-    if (producer.committed > kShortWindow) {
+    if (producer.committed > kShortWindow + 1) {
       next_expiry_ms_ = std::min(next_expiry_ms_, producer.active_ms + kIdleWindowMs);
     }
     memory_bytes_ += producer.window.capacity() * sizeof(Appended);

@@ -2,9 +2,12 @@
 // once.
 //
 // Per producer: its epoch and its last batches (sequence, count, offset). It is rebuilt from the
-// log's headers, from a snapshot on; a batch older than the window is refused, never stored twice.
-// The rules are Kafka's (KIP-98, KIP-360), with a wider window, because a stream may have hundreds
-// in flight.
+// log's headers, from a snapshot on. The rules are Kafka's (KIP-98, KIP-360), with a wider window,
+// because a stream may have hundreds in flight.
+//
+// The consecutive batches that have left the window are merged into one run of sequences at its
+// front. An older batch is never stored again, and is called a duplicate only if it lies in that
+// run (docs/adr/0070).
 //
 // A producer that has been silent for long is forgotten, all but its id: what it sends next is
 // refused with UNKNOWN_PRODUCER, because it may be a retry. The client library then goes on with a
@@ -65,8 +68,8 @@ class ProducerStates {
   enum class Transaction : uint8_t { kNone, kOpen };
   // Whether `batch` (with producer fields) may be stored now: nullopt when it is new, the stored
   // one when it is a retry. Errors: FAILED_PRECONDITION with reason OUT_OF_ORDER_SEQUENCE,
-  // STALE_PRODUCER_EPOCH, or UNKNOWN_PRODUCER when the producer was forgotten; ALREADY_EXISTS with
-  // DUPLICATE_SEQUENCE when it was stored and has left the window.
+  // STALE_PRODUCER_EPOCH, or UNKNOWN_PRODUCER when its earlier batches were forgotten;
+  // ALREADY_EXISTS with DUPLICATE_SEQUENCE when it provably was stored and has left the window.
   absl::StatusOr<std::optional<Stored>> Check(const log::Batch& batch,
                                               Transaction transaction = Transaction::kNone) const;
 
@@ -81,6 +84,9 @@ class ProducerStates {
 
   // Takes note of an entry that was appended. Entries without a producer are passed over.
   void Note(const log::EntryHeader& header);
+
+  // Some batches were never noted, so an unknown producer may have written before. Not encoded.
+  void NoteMissingBatches() { misses_batches_ = true; }
 
   // Takes back what the last Note of this producer noted: the entry was rejected. In reverse order
   // of Note.
@@ -132,6 +138,11 @@ class ProducerStates {
     int64_t active_ms = kActiveNow;  // the first Expire after its last batch
   };
 
+  absl::Status CheckUnknown(const log::Batch& batch, Transaction transaction) const;
+  // The error for a batch of the current epoch that is neither the next one nor in the window.
+  absl::Status RejectOutsideWindow(const log::Batch& batch, const Producer& producer,
+                                   const Appended& oldest) const;
+  static Appended Extend(Appended run, const Appended& next);
   static void KeepLast(Producer& producer, size_t batches);
   void MoveToRecent(Producer& producer, int64_t producer_id);
   void LetGo();
@@ -146,6 +157,7 @@ class ProducerStates {
   Places recent_;
   Places silent_;
   ForgottenProducers forgotten_;
+  bool misses_batches_ = false;
   int64_t time_ms_ = 0;                 // the largest timestamp that was committed
   int64_t idle_before_ms_ = INT64_MIN;  // kIdleProducerMs before the last Expire
   size_t memory_bytes_ = 0;

@@ -17,6 +17,11 @@ log::Batch BatchOf(int32_t sequence, uint32_t count = 1, int16_t epoch = 0, int6
   return batch;
 }
 
+log::Batch FromKafka(log::Batch batch) {
+  batch.from_kafka = true;
+  return batch;
+}
+
 // States, and the log whose entries they were told of.
 class ProducerStatesTest : public ::testing::Test {
  protected:
@@ -33,6 +38,11 @@ class ProducerStatesTest : public ::testing::Test {
     return header;
   }
   void Store(const log::Batch& batch) { states_.Commit(Note(batch)); }
+  void StoreFromKafka(const log::Batch& batch) {
+    log::EntryHeader header = Note(batch);
+    header.attributes = log::kShortWindowAttribute;
+    states_.Commit(header);
+  }
   // One batch each.
   void StoreOfOthers(size_t count) {
     for (size_t i = 0; i < count; ++i) Store(BatchOf(0, 1, 0, next_id_++));
@@ -85,8 +95,71 @@ TEST_F(ProducerStatesTest, WhatWasNeverStoredIsNotCalledStored) {
   EXPECT_TRUE(IsNew(later));
   Store(later);
   EXPECT_EQ(Refusal(BatchOf(0, 3)), "OUT_OF_ORDER_SEQUENCE");
-  for (int32_t i = 4; i < 40; ++i) Store(BatchOf(i));
-  EXPECT_EQ(Refusal(BatchOf(0, 3)), "DUPLICATE_SEQUENCE");  // nobody can tell any more
+  for (int32_t i = 4; i < 40; ++i) StoreFromKafka(BatchOf(i));
+  for (int restarts = 0; restarts < 2; ++restarts) {
+    EXPECT_EQ(Refusal(FromKafka(BatchOf(0, 3))), "OUT_OF_ORDER_SEQUENCE");
+    EXPECT_EQ(Refusal(FromKafka(BatchOf(2, 2))), "OUT_OF_ORDER_SEQUENCE");
+    EXPECT_EQ(Refusal(BatchOf(0, 3)), "UNKNOWN_PRODUCER");
+    EXPECT_EQ(Refusal(FromKafka(BatchOf(4))), "DUPLICATE_SEQUENCE");
+    states_ = ProducerStates::Decode(states_.Encode(next_)).value().states;
+  }
+}
+
+// A leader that has forgotten the producer lets it skip sequences.
+TEST_F(ProducerStatesTest, AGapInTheSequencesEndsTheProof) {
+  for (int32_t i = 0; i < 60; ++i) {
+    if (i != 20) StoreFromKafka(BatchOf(i));
+  }
+  EXPECT_EQ(Refusal(FromKafka(BatchOf(20))), "OUT_OF_ORDER_SEQUENCE");
+  EXPECT_EQ(Refusal(FromKafka(BatchOf(21))), "DUPLICATE_SEQUENCE");
+}
+
+TEST_F(ProducerStatesTest, MarkersNeitherEndTheProofNorProveASequence) {
+  StoreFromKafka(BatchOf(INT32_MAX));
+  for (int32_t i = 0; i < 60; i += 2) {
+    StoreFromKafka(BatchOf(i, 2));
+    StoreFromKafka(BatchOf(i + 1));
+  }
+  EXPECT_EQ(Refusal(FromKafka(BatchOf(0, 2))), "DUPLICATE_SEQUENCE");
+  EXPECT_EQ(Refusal(FromKafka(BatchOf(INT32_MAX))), "OUT_OF_ORDER_SEQUENCE");
+  EXPECT_TRUE(IsNew(BatchOf(60)));
+}
+
+TEST_F(ProducerStatesTest, TheProofCoversHalfOfAllSequencesAndWraps) {
+  constexpr uint32_t kRecords = 1 << 24;
+  const auto nth = [](uint32_t n) {
+    return FromKafka(BatchOf(static_cast<int32_t>((n * kRecords) & INT32_MAX), kRecords));
+  };
+  for (uint32_t n = 0; n < 160; ++n) StoreFromKafka(nth(n));
+  EXPECT_EQ(Refusal(nth(100)), "DUPLICATE_SEQUENCE");
+  EXPECT_EQ(Refusal(nth(130)), "DUPLICATE_SEQUENCE");
+  EXPECT_EQ(Refusal(nth(161)), "OUT_OF_ORDER_SEQUENCE");
+  EXPECT_TRUE(IsNew(nth(160)));
+}
+
+// Earlier releases saved only the last batches.
+TEST_F(ProducerStatesTest, AFullWindowWithoutARunProvesNothingOlder) {
+  for (int32_t i = 100; i < 100 + static_cast<int32_t>(kShortWindow); ++i) Store(BatchOf(i));
+  states_ = ProducerStates::Decode(states_.Encode(next_)).value().states;
+  EXPECT_TRUE(IsRetry(BatchOf(100)));
+  EXPECT_EQ(Refusal(FromKafka(BatchOf(99))), "OUT_OF_ORDER_SEQUENCE");
+  EXPECT_EQ(Refusal(BatchOf(99)), "UNKNOWN_PRODUCER");
+}
+
+TEST_F(ProducerStatesTest, AProducerThatIsNewerThanTheTopicBeginsAtZeroUnlessItMayBeForgotten) {
+  log::Batch later = FromKafka(BatchOf(3));
+  later.may_begin_anywhere = later.is_newer_than_topic = true;
+  EXPECT_EQ(Refusal(later), "OUT_OF_ORDER_SEQUENCE");
+
+  Store(BatchOf(0, 3));
+  states_.Expire(0, ProducerStates::Memory::kShort);
+  states_.Expire(kIdleProducerMs, ProducerStates::Memory::kShort);
+  EXPECT_TRUE(IsNew(later)) << "it was forgotten";
+
+  later.producer_id = 2;
+  EXPECT_EQ(Refusal(later), "OUT_OF_ORDER_SEQUENCE");
+  states_.NoteMissingBatches();
+  EXPECT_TRUE(IsNew(later));
 }
 
 TEST_F(ProducerStatesTest, ForgettingTakesBackWhatWasNotStored) {
@@ -205,11 +278,7 @@ TEST_F(ProducerStatesTest, ASnapshotOfTheFirstFormatIsRead) {
 }
 
 TEST_F(ProducerStatesTest, AShortWindowIsSmallInMemoryAndInSnapshots) {
-  for (int32_t i = 0; i < 1000; ++i) {
-    log::EntryHeader header = Note(BatchOf(i));
-    header.attributes = log::kShortWindowAttribute;
-    states_.Commit(header);
-  }
+  for (int32_t i = 0; i < 1000; ++i) StoreFromKafka(BatchOf(i));
   EXPECT_TRUE(IsRetry(BatchOf(995)));
   EXPECT_EQ(Refusal(BatchOf(900)), base::reason::kDuplicateSequence);
   states_.Expire(0, ProducerStates::Memory::kAmple);

@@ -39,6 +39,7 @@ ShardPartition::ShardPartition(Dependencies dependencies, TopicSettings settings
     uncommitted_.push_back(header);
     counted_offset_ = header.end_offset();
   }
+  if (dependencies_.gap_end != Offset()) states_.NoteMissingBatches();
   PublishTransactions();
 }
 

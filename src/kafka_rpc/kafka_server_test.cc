@@ -126,6 +126,45 @@ TEST_F(KafkaServerTest, MakesATopicForWhoAsksAndMeansIt) {
             Code(ErrorCode::kInvalidTopic));
 }
 
+// The first batch hangs on another connection, as at a frozen leader.
+class HangingBatchTest : public KafkaServerTest {
+ protected:
+  int64_t NewProducer() {
+    return (*client_.Call<kafka::InitProducerIdResponse>(kafka::InitProducerIdRequest(), 4))
+        ->producer_id;
+  }
+  ErrorCode Send(int64_t producer, int32_t sequence) {
+    const std::string batch = BatchOf({"x"}, sequence, producer);
+    const auto answer = client_.Call<kafka::ProduceResponse>(ProduceOf("orders", batch), 9);
+    return static_cast<ErrorCode>((*answer)->topics.at(0).partitions.at(0).error);
+  }
+
+  TestClient client_{address_};
+};
+
+TEST_F(HangingBatchTest, LaterBatchesOfANewProducerWaitForIt) {
+  NewProducer();  // reserves a block of ids before the topic exists
+  CreateTopic("orders");
+  const int64_t producer = NewProducer();
+  EXPECT_EQ(Send(producer, 1), ErrorCode::kOutOfOrderSequence);
+  for (int32_t sequence = 0; sequence <= 40; ++sequence) {
+    ASSERT_EQ(Send(producer, sequence), ErrorCode::kNone);
+  }
+  EXPECT_EQ(Send(producer, 0), ErrorCode::kDuplicateSequence);
+}
+
+TEST_F(HangingBatchTest, ItIsRejectedOnceAnOlderOrForeignProducerHasContinued) {
+  const int64_t older = NewProducer();
+  CreateTopic("orders");
+  for (const int64_t producer : {older, int64_t{1} << 40}) {
+    for (int32_t sequence = 1; sequence <= 40; ++sequence) {
+      ASSERT_EQ(Send(producer, sequence), ErrorCode::kNone);
+    }
+    EXPECT_EQ(Send(producer, 0), ErrorCode::kOutOfOrderSequence);
+    EXPECT_EQ(Send(producer, 1), ErrorCode::kDuplicateSequence);
+  }
+}
+
 TEST_F(KafkaServerTest, StoresARetriedBatchOnce) {
   CreateTopic("orders");
   TestClient client(address_);

@@ -75,6 +75,9 @@ struct Batch {
   // A producer that the partition does not know may have sent other batches elsewhere: this one
   // need not be its first. Never stored.
   bool may_begin_anywhere = false;
+  // The producer got its id after the topic was created, so it has not written to an earlier topic
+  // of this name. The leader's node sets it. Never stored.
+  bool is_newer_than_topic = false;
   // Sent by a Kafka client, for which the size limit has Kafka's meaning. Never stored.
   bool from_kafka = false;
   bool short_window = false;  // stored as kShortWindowAttribute

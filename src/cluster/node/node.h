@@ -20,6 +20,7 @@
 #include "cluster/node/mirror_lags.h"
 #include "cluster/node/node_core.h"
 #include "cluster/node/partition_routes.h"
+#include "cluster/node/producer_id_block.h"
 #include "cluster/node/tenants.h"
 #include "cluster/node/topics.h"
 #include "cluster/plan/partition_totals.h"
@@ -143,7 +144,7 @@ class Node final : public broker::Broker {
                         broker::Isolation::kUncommitted);
   }
   void AllocateProducerId(ProducerIdCallback done) override {
-    topics_.AllocateProducerId(std::move(done));
+    producer_ids_.Allocate(std::move(done));
   }
   broker::BrokerStats stats() const override { return core_.host->stats(); }
   std::shared_ptr<const MetadataView> metadata() const { return core_.metadata(); }
@@ -230,6 +231,7 @@ class Node final : public broker::Broker {
   NodeCore core_;
   Commands commands_{core_};
   Topics topics_{core_, commands_};
+  ProducerIdBlock producer_ids_{core_};
   mutable PartitionRoutes routes_{core_};
   const std::unique_ptr<Leadership> leadership_;
   const std::unique_ptr<Reassignments> reassignments_;

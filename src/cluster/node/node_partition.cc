@@ -190,7 +190,7 @@ void NodePartition::Produce(log::Batch batch, std::optional<Offset> expected_off
     return routes_.Forward(leader, group_, std::move(batch), expected_offset, std::move(done));
   }
   if (local != nullptr) {
-    ChooseWindow(core_, batch);
+    ChooseProducerRules(core_, group_, batch);
     return local->partition->Produce(std::move(batch), expected_offset,
                                      [self = shared_from_this(), done = std::move(done)](
                                          absl::StatusOr<broker::ProduceResult> result) mutable {

@@ -73,7 +73,7 @@ void PartitionRoutes::OnProduce(ForwardedProduce produce, broker::Partition::Pro
   PeerSpan span(core_.dependencies.tracer, *core_.dependencies.clock, telemetry::SpanKind::kServer,
                 produce.batch.trace);
   produce.batch.trace = span.context();
-  ChooseWindow(core_, produce.batch);
+  ChooseProducerRules(core_, produce.group, produce.batch);
   // A forwarded append is never forwarded again: a follower refuses it.
   hosted->partition->Produce(
       std::move(produce.batch), produce.expected_offset,
@@ -168,9 +168,12 @@ void PartitionRoutes::ReadHere(const ReadRequest& request, RemoteLog::Answered a
       request, std::move(answered));
 }
 
-void ChooseWindow(const NodeCore& core, log::Batch& batch) {
-  batch.short_window = batch.from_kafka && batch.producer_id != log::kNoProducerId &&
-                       Has(core.metadata()->metadata, feature::kShortWindows);
+void ChooseProducerRules(const NodeCore& core, GroupId group, log::Batch& batch) {
+  batch.short_window = false;
+  if (!batch.from_kafka || batch.producer_id == log::kNoProducerId) return;
+  const auto view = core.metadata();
+  batch.short_window = Has(view->metadata, feature::kShortWindows);
+  batch.is_newer_than_topic = view->metadata.IsNewerThanTopic(batch.producer_id, TopicOf(group));
 }
 
 bool IsAuthority(const broker::HostedReplica& hosted, NodeId self, const Metadata& metadata) {

@@ -54,8 +54,9 @@ class PartitionRoutes {
 };
 
 // Gives the batch of a Kafka producer a short window, unless a node would pass the attribute on to
-// consumers. Call it on the node that appends the batch.
-void ChooseWindow(const NodeCore& core, log::Batch& batch);
+// consumers, and notes whether the producer is newer than the topic. Call it on the node that
+// appends the batch.
+void ChooseProducerRules(const NodeCore& core, GroupId group, log::Batch& batch);
 
 // True if the local replica may serve a compacted topic: it leads, or is the only voter. A follower
 // may still show a key whose deletion the leader has dropped.

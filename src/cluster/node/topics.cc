@@ -18,8 +18,6 @@ constexpr int64_t kServedPollNs = 5'000'000;
 constexpr int64_t kServedTimeoutNs = 10'000'000'000;  // for a busy disk
 // How long a starting node may take to open its replicas and find their leaders.
 constexpr int64_t kStartMs = 5'000;
-// How many producer ids a node reserves at once. The rest of a block is lost when the node stops.
-constexpr int64_t kProducerIdBlock = 1000;
 
 absl::Status NoSuchTopic(std::string_view name) {
   return base::MakeError(
@@ -263,28 +261,6 @@ bool Topics::IsServed(GroupId group, const std::vector<NodeId>& replicas) const 
   const bool leads =
       hosted != nullptr && hosted->replica != nullptr && hosted->replica->is_leader();
   return !leads || hosted->replica->serves();
-}
-
-void Topics::AllocateProducerId(ProducerIdCallback done) {
-  if (absl::Status status = core_.CheckRunning(); !status.ok()) return done(std::move(status));
-  if (const auto id = TakeProducerId()) return done(*id);
-  commands_.Run(AllocateProducerIds{.count = kProducerIdBlock},
-                [this, done = std::move(done)](absl::StatusOr<CommandResult> block) mutable {
-                  if (!block.ok()) return done(block.status());
-                  {
-                    // If another call has fetched a block, too, this block replaces it.
-                    base::MutexLock lock(producer_ids_mutex_);
-                    next_producer_id_ = block->producer_ids;
-                    end_producer_id_ = block->producer_ids + kProducerIdBlock;
-                  }
-                  done(*TakeProducerId());
-                });
-}
-
-std::optional<int64_t> Topics::TakeProducerId() {
-  base::MutexLock lock(producer_ids_mutex_);
-  if (next_producer_id_ == end_producer_id_) return std::nullopt;
-  return next_producer_id_++;
 }
 
 }  // namespace cairn::cluster

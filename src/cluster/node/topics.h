@@ -1,4 +1,4 @@
-// Topics: makes, changes, describes and deletes topics for clients, and gives out producer ids.
+// Topics: makes, changes, describes and deletes topics for clients.
 //
 // Thread-safe. Functions without a comment are those of broker::Broker. Changes also have the
 // errors of Commands::Run. In a dry run, a callback gets the topic as it would be.
@@ -19,7 +19,6 @@ class Topics {
  public:
   using TopicCallback = broker::Broker::TopicCallback;
   using DoneCallback = broker::Broker::DoneCallback;
-  using ProducerIdCallback = broker::Broker::ProducerIdCallback;
 
   Topics(NodeCore& core, Commands& commands) : core_(core), commands_(commands) {}
 
@@ -66,7 +65,6 @@ class Topics {
   // Runs `done` at once, except on a starting node. There it waits until the topic's local
   // partitions are open and have leaders, at most 5 s from the start.
   void AfterStart(std::string topic, absl::AnyInvocable<void()> done);
-  void AllocateProducerId(ProducerIdCallback done);
 
  private:
   void MakeTopic(cluster::CreateTopic command, broker::TopicSettingsChange settings,
@@ -84,13 +82,9 @@ class Topics {
   // Calls `done` once every partition of the topic has a leader, or after the timeout.
   void WhenServed(std::string topic, int64_t timeout_ns, absl::AnyInvocable<void()> done);
   bool IsServed(GroupId group, const std::vector<NodeId>& replicas) const;
-  std::optional<int64_t> TakeProducerId();  // from the reserved block
 
   NodeCore& core_;
   Commands& commands_;
-  base::Mutex producer_ids_mutex_;
-  int64_t next_producer_id_ CAIRN_GUARDED_BY(producer_ids_mutex_) = 0;
-  int64_t end_producer_id_ CAIRN_GUARDED_BY(producer_ids_mutex_) = 0;
 };
 
 }  // namespace cairn::cluster

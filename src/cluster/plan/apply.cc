@@ -328,6 +328,7 @@ Result ApplyTo(Metadata& metadata, const CreateTopic& c) {
     metadata.foreign_producers = {metadata.next_producer_id, c.foreign_producers_end};
     metadata.next_producer_id = c.foreign_producers_end;
   }
+  topic.newer_producers.first = metadata.next_producer_id;
   metadata.topic_names.Set(topic.name, topic.number);
   return Store(metadata, std::move(topic));
 }

@@ -95,6 +95,12 @@ const PartitionInfo* Metadata::FindPartition(GroupId group) const {
   return &topic->partitions[partition];
 }
 
+bool Metadata::IsNewerThanTopic(int64_t producer_id, TopicNumber number) const {
+  const Topic* const topic = FindTopic(number);
+  return topic != nullptr && topic->newer_producers.first <= producer_id &&
+         producer_id < next_producer_id;
+}
+
 int32_t Metadata::ReplicationFactor(const Topic& topic) const {
   if (topic.replication_factor > 0) return topic.replication_factor;
   const size_t staying = node_count(NodeState::kActive) + node_count(NodeState::kDead);

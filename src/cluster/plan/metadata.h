@@ -206,6 +206,15 @@ struct PartitionInfo {
   friend bool operator==(const PartitionInfo&, const PartitionInfo&) = default;
 };
 
+// Producer ids from `first` on were reserved after a topic was created. A node that loads the topic
+// from a snapshot knows only a later bound. So it is neither stored nor compared, and Apply never
+// reads it.
+struct NewerProducers {
+  int64_t first = INT64_MAX;
+
+  friend bool operator==(const NewerProducers& /*a*/, const NewerProducers& /*b*/) { return true; }
+};
+
 struct Topic {
   TopicNumber number;
   std::string name;
@@ -215,6 +224,7 @@ struct Topic {
   int64_t created_ms = 0;
   std::vector<PartitionInfo> partitions;
   std::string restored_from = {};  // as in broker::TopicInfo
+  NewerProducers newer_producers = {};
 
   GroupId group(size_t partition) const {
     return GroupOf(number, PartitionId(static_cast<int32_t>(partition)));
@@ -310,6 +320,9 @@ struct Metadata {
   const Topic* FindTopic(TopicNumber number) const;
   // The partition whose group this is; nullptr also for group 0.
   const PartitionInfo* FindPartition(GroupId group) const;
+
+  // True if this cluster provably gave out the id after it created the topic.
+  bool IsNewerThanTopic(int64_t producer_id, TopicNumber number) const;
 
   // How many replicas a partition of `topic` should have: what was asked for, or for 0 the default
   // as far as there are nodes. Dead nodes count, since they may come back and a smaller group would

@@ -82,6 +82,11 @@ absl::Status CheckAndIndex(Metadata& metadata) {
     metadata.topic_names.Set(topic.name, number);
     metadata.well_protected_topics += CountsAsWellProtected(topic);
   }
+  for (const auto& [name, number] : metadata.topic_names) {
+    Topic topic = metadata.topics.at(number);
+    topic.newer_producers.first = metadata.next_producer_id;
+    metadata.topics.Set(number, std::move(topic));
+  }
   metadata.used_features.level = StoredFeatureLevel(metadata);
   return absl::OkStatus();
 }

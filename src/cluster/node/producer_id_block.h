@@ -1,0 +1,35 @@
+// ProducerIdBlock: gives out producer ids from a block that this node has reserved at the
+// controller.
+//
+// A block is replaced once a topic has been created, so that the id of a new producer shows that it
+// is newer than the topic (docs/adr/0070). Without a controller, the old block stays in use.
+// Thread-safe.
+#pragma once
+
+#include <cstdint>
+
+#include "base/mutex.h"
+#include "broker/broker.h"
+#include "cluster/node/node_core.h"
+
+namespace cairn::cluster {
+
+class ProducerIdBlock {
+ public:
+  explicit ProducerIdBlock(NodeCore& core) : core_(core) {}
+
+  // As broker::Broker::AllocateProducerId.
+  void Allocate(broker::Broker::ProducerIdCallback done);
+
+ private:
+  void Reserve(NodeId controller, TopicNumber next_topic, int64_t timeout_ns,
+               broker::Broker::ProducerIdCallback done);
+
+  NodeCore& core_;
+  base::Mutex mutex_;
+  int64_t next_ CAIRN_GUARDED_BY(mutex_) = 0;
+  int64_t end_ CAIRN_GUARDED_BY(mutex_) = 0;
+  TopicNumber next_topic_ CAIRN_GUARDED_BY(mutex_);  // before the last attempt to reserve a block
+};
+
+}  // namespace cairn::cluster
