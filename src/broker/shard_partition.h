@@ -212,6 +212,8 @@ class ShardPartition final : public Partition,
   // Builds the marker that the request asks for. If none is needed, returns the offset that must be
   // committed before the answer.
   std::optional<Offset> PrepareMarker(log::Batch& request, Offset next) const;
+  // OK unless the batch has the sequence of one at `stored` that belongs to an earlier transaction.
+  absl::Status CheckSameTransaction(const log::Batch& batch, Offset stored) const;
   void PublishTransactions();
   // Where committed reads end.
   Offset stable_end() const;

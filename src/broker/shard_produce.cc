@@ -211,6 +211,7 @@ absl::StatusOr<Offset> ShardPartition::Place(Request& request, Wave& wave) {
     CAIRN_ASSIGN_OR_RETURN(const auto stored,
                            states_.Check(batch, is_open ? Transaction::kOpen : Transaction::kNone));
     if (stored) {
+      CAIRN_RETURN_IF_ERROR(CheckSameTransaction(batch, stored->base_offset));
       waiter.result->base_offset = stored->base_offset;
       waiter.result->duplicate = true;
       return stored->end_offset;

@@ -3,6 +3,8 @@
 #include <limits>
 #include <utility>
 
+#include "base/error_info.h"
+#include "base/strings.h"
 #include "broker/shard_partition.h"
 #include "log/transaction_marker.h"
 
@@ -39,6 +41,21 @@ std::optional<Offset> ShardPartition::PrepareMarker(log::Batch& request, Offset 
   request.producer_epoch = epoch;
   request.base_sequence = sequence;
   return std::nullopt;
+}
+
+// kafkajs gives the sequence of a failed batch to the next one, also after an abort. If the failed
+// batch was stored, the next one is no retry of it.
+absl::Status ShardPartition::CheckSameTransaction(const log::Batch& batch, Offset stored) const {
+  if (batch.transaction.role == log::TransactionRole::kNone) return absl::OkStatus();
+  const auto marker = transactions_.Appended(batch.producer_id).last;
+  const bool is_of_earlier_transaction =
+      marker && stored <= marker->offset && marker->number < batch.transaction.number;
+  if (!is_of_earlier_transaction) return absl::OkStatus();
+  return base::MakeError(
+      absl::StatusCode::kFailedPrecondition,
+      base::StrCat("producer ", batch.producer_id, " has used sequence ", batch.base_sequence,
+                   " in an earlier transaction; abort, and initialize the producer again"),
+      base::reason::kOutOfOrderSequence, {{"sequence", base::StrCat(batch.base_sequence)}});
 }
 
 // The aborted transactions come first: a reader takes them after the end that it reads to.

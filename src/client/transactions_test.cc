@@ -10,7 +10,9 @@
 #include "cairn/group_admin.h"
 #include "cairn/group_consumer.h"
 #include "cairn/topic_reader.h"
+#include "kafka/record_batch.h"
 #include "kafka_rpc/kafka_server_testing.h"
+#include "log/records.h"
 #include "monitoring/scrape_testing.h"
 #include "server/server_testing.h"
 
@@ -207,6 +209,48 @@ TEST_F(TransactionsTest, ALateCommitOnAnOldKafkaConnectionDoesNotEndTheNextTrans
   EXPECT_EQ(old.ReceiveFrame(), "") << "the connection is closed";
   EXPECT_EQ(TransactionAdmin(client_).Describe("billing")->state, "Ongoing");
   EXPECT_EQ(monitoring::ScrapeOf(server_->address())["cairn_transaction_requests_late_total"], 1);
+}
+
+// kafkajs does that after a send has timed out.
+TEST_F(TransactionsTest, TheSequenceOfAnAbortedBatchIsNoDuplicateInTheNextTransaction) {
+  Start();  // creates the coordinators
+  kafka_rpc::TestClient client(server_->address());
+  const auto init = client.Call<kafka::InitProducerIdResponse>(
+      kafka::InitProducerIdRequest{.transaction = "billing", .transaction_ms = 60'000}, 4);
+  const int64_t id = (*init)->producer_id;
+  const int16_t epoch = (*init)->producer_epoch;
+  const auto begin = [&] {
+    const kafka::AddPartitionsToTxnRequest add{
+        .transaction = "billing", .producer = id, .epoch = epoch, .topics = {{"out", {0}}}};
+    const auto added = client.Call<kafka::AddPartitionsToTxnResponse>(add, 3);
+    return (*added)->topics.at(0).partitions.at(0).error == 0;
+  };
+  const auto send = [&](const std::string& key) {
+    log::BatchBuilder builder;
+    builder.Add(key, "", env::SystemClock().WallMs());
+    log::Batch batch = builder.Take();
+    batch.producer_id = id;
+    batch.producer_epoch = epoch;
+    batch.base_sequence = 0;
+    batch.transaction.role = log::TransactionRole::kRecords;
+    const log::Entry entry = log::MakeBatchEntry(std::move(batch), Index(1), Term(1), Offset());
+    std::string records(kafka::kBatchHeaderBytes, '\0');
+    kafka::EncodeBatchHeader(entry.header, records.data());
+    records += entry.body();
+    kafka::ProduceRequest request{.transaction = "billing", .acks = -1, .timeout_ms = 60'000};
+    request.topics.push_back({.name = "out", .partitions = {{.records = kafka::Bytes{records}}}});
+    const auto answer = client.Call<kafka::ProduceResponse>(request, 7);
+    return static_cast<kafka::ErrorCode>((*answer)->topics.at(0).partitions.at(0).error);
+  };
+
+  ASSERT_TRUE(Await(begin));
+  EXPECT_EQ(send("aborted"), kafka::ErrorCode::kNone);
+  EXPECT_EQ(send("aborted"), kafka::ErrorCode::kNone) << "a retry";
+  const kafka::EndTxnRequest abort{.transaction = "billing", .producer = id, .epoch = epoch};
+  ASSERT_EQ((*client.Call<kafka::EndTxnResponse>(abort, 3))->error, 0);
+  ASSERT_TRUE(Await(begin));
+  EXPECT_EQ(send("next"), kafka::ErrorCode::kOutOfOrderSequence);
+  EXPECT_THAT(Keys(Isolation::kUncommitted), ElementsAre("aborted"));
 }
 
 TEST_F(TransactionsTest, InvalidInputIsRejected) {
