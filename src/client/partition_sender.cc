@@ -402,8 +402,9 @@ void PartitionSender::Refuse(const absl::Status& status) {
   const bool gap =
       reason == base::reason::kOutOfOrderSequence || reason == base::reason::kUnknownProducer;
   if (identity_ && gap && (IsDraining() || batch->tries == 1)) {
-    // Either a batch before it was refused, or the broker has forgotten us; this one was never
-    // stored.
+    // Either a batch before it was refused, or the broker has forgotten us. After a batch that was
+    // refused permanently, no earlier try of this one can be stored, either.
+    if (needs_epoch_ && reason == base::reason::kOutOfOrderSequence) batch->may_be_stored = false;
     if (!IsDraining()) needs_epoch_ = true;
     retry_.push_back(std::move(batch));
     return;
@@ -489,9 +490,25 @@ void PartitionSender::FailAll(const absl::Status& status) {
   NewEpoch();
 }
 
+// With a new sequence, the broker could not recognize these batches, and might store them twice.
+void PartitionSender::FailUncertain() {
+  const auto is_uncertain = [](const BatchPtr& batch) {
+    return batch->may_be_stored && batch->base_sequence >= 0;
+  };
+  // Fail may close the sender, which empties the queue.
+  for (auto found = std::ranges::find_if(queue_, is_uncertain); found != queue_.end();
+       found = std::ranges::find_if(queue_, is_uncertain)) {
+    BatchPtr batch = std::move(*found);
+    queue_.erase(found);
+    Fail(std::move(batch), absl::AbortedError("another batch has failed, so these records cannot "
+                                              "be sent again; they may or may not be stored"));
+  }
+}
+
 void PartitionSender::NewEpoch() {
   needs_epoch_ = false;
   if (!identity_) return;
+  FailUncertain();
   if (identity_->epoch == kMaxEpoch) {
     mode_ = Mode::kClosed;
     const std::string_view why = "32768 batches of this producer were refused; create a new one";

@@ -119,6 +119,7 @@ class PartitionSender final : public ProduceStream::Handler {
   std::string WhyWaitingLocked() const CAIRN_REQUIRES(mutex_);
   // Starts sequences anew: a batch whose sequence the broker has not stored is never coming.
   void NewEpoch() CAIRN_REQUIRES(mutex_);
+  void FailUncertain() CAIRN_REQUIRES(mutex_);
 
   SenderContext& context_;
   const int32_t partition_;

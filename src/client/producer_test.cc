@@ -178,6 +178,26 @@ TEST(ProducerTest, ARefusalForGoodFailsItsBatchAndNoOther) {
   EXPECT_EQ(broker.stored().back().epoch, 1) << "the hole in the sequence takes a new epoch";
 }
 
+// Record 0 is stored, but its answer is lost. Its retries are refused until record 1 has failed,
+// which takes a new epoch.
+TEST(ProducerTest, ABatchThatMayBeStoredIsNotSentAgainWithANewEpoch) {
+  const ScriptedBroker broker([](int nth, const logapi::v1::ProduceRequest& request) -> Act {
+    if (nth == 0) return {.kind = Act::kBreakAfter};
+    if (request.producer().epoch() > 0) return {};
+    const bool is_first = request.producer().base_sequence() == 0;
+    return {.kind = Act::kRefuse, .refusal = is_first ? Overloaded() : TooLarge()};
+  });
+  TestRun run(broker, OneRecordPerBatch());
+  run.ProduceBatches(2);
+  EXPECT_FALSE(run.producer().Flush().ok());
+  EXPECT_EQ(StoredNumbers(broker), UpTo(1));
+  EXPECT_EQ(OutcomeOf(run.results().at(0).status()), Outcome::kUnknown);
+
+  run.ProduceBatches(1);
+  EXPECT_EQ(run.producer().Flush(), absl::OkStatus());
+  EXPECT_EQ(StoredNumbers(broker), std::vector({0, 2}));
+}
+
 TEST(ProducerTest, ReportsTheBrokersRefusalWhenItsTimeIsUp) {
   const ScriptedBroker broker([](int, const logapi::v1::ProduceRequest&) -> Act {
     return {.kind = Act::kRefuse, .refusal = Overloaded()};
