@@ -166,15 +166,20 @@ void Coordinator::CommitPending(const MemberRef& who, PendingOffsetsRecord recor
       !HasRoomFor(record.group, who.sender(), size, claim)) {
     return done(ErrorCode::kTooManyOffsets);
   }
-  WriteFor(record.group, who.sender(), size, {std::move(bytes)},
-           [this, group = record.group, producer = record.producer, number = record.number,
-            writing = writing_offsets_.emplace(record.producer, record.group),
-            done = std::move(done)](ErrorCode written) mutable {
-             writing_offsets_.erase(writing);
-             const bool late =
-                 written == ErrorCode::kNone && table_.HasEnded(group, producer, number);
-             done(late ? ErrorCode::kTransactionAbortable : written);
-           });
+  WriteFor(
+      record.group, who.sender(), size, {std::move(bytes)},
+      [this, group = record.group, producer = record.producer, number = record.number,
+       ticket = record.ticket, writing = writing_offsets_.emplace(record.producer, record.group),
+       done = std::move(done)](ErrorCode written) mutable {
+        writing_offsets_.erase(writing);
+        if (written != ErrorCode::kNone) return done(written);
+        if (table_.HasEnded(group, producer, number)) {
+          return done(ErrorCode::kTransactionAbortable);
+        }
+        // The client's retry gets a new ticket.
+        const bool is_ignored = table_.IsOvertaken(group, producer, number, ticket);
+        done(is_ignored ? ErrorCode::kCoordinatorLoading : ErrorCode::kNone);
+      });
 }
 
 void Coordinator::EndTransaction(TransactionEndRecord record, const base::PoolUser& user,

@@ -192,6 +192,15 @@ bool GroupTable::HasEnded(const std::string& group, int64_t producer, int64_t nu
   return known != entry->producers.end() && known->second.ended >= number;
 }
 
+bool GroupTable::IsOvertaken(const std::string& group, int64_t producer, int64_t number,
+                             int64_t ticket) const {
+  const Entry* const entry = Find(group);
+  if (entry == nullptr) return false;
+  const auto known = entry->producers.find(producer);
+  return known != entry->producers.end() &&
+         std::pair(known->second.number, known->second.ticket) > std::pair(number, ticket);
+}
+
 size_t GroupTable::GrowthByMarker(const std::string& group, int64_t producer) const {
   const Entry* const entry = Find(group);
   if (entry == nullptr) return group.size() + kProducerBytes;

@@ -69,6 +69,10 @@ class GroupTable final : public broker::StateLog::State {
   const Entry* Find(const std::string& group) const;
   // Whether the group has the marker of this transaction, or a later one.
   bool HasEnded(const std::string& group, int64_t producer, int64_t number) const;
+  // Whether the group has offsets of a later request of this producer. Then it ignores a record
+  // with this number and ticket.
+  bool IsOvertaken(const std::string& group, int64_t producer, int64_t number,
+                   int64_t ticket) const;
 
   // How many bytes a marker of this producer would add, or 0.
   size_t GrowthByMarker(const std::string& group, int64_t producer) const;

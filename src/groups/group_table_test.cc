@@ -73,6 +73,21 @@ TEST_F(GroupTableTest, ADeletedOffsetDoesNotReturnWithItsTransaction) {
   EXPECT_EQ(OffsetOf(table_, "a", 1), 5) << "the record of an earlier release keeps its meaning";
 }
 
+TEST_F(GroupTableTest, OffsetsThatAreIgnoredCountAsOvertaken) {
+  for (const int32_t partition : {1, 0}) {
+    Apply(PendingOffsetsRecord{.group = "a",
+                               .producer = 7,
+                               .number = 1,
+                               .ticket = partition + 1,
+                               .offsets = Commit("a", partition, 5).offsets});
+  }
+  EXPECT_TRUE(table_.IsOvertaken("a", 7, 1, 1));
+  EXPECT_FALSE(table_.IsOvertaken("a", 7, 1, 2));
+  Apply(TransactionEndRecord{.group = "a", .producer = 7, .number = 1, .commit = true});
+  EXPECT_EQ(OffsetOf(table_, "a", 0), -1);
+  EXPECT_EQ(OffsetOf(table_, "a", 1), 5);
+}
+
 TEST_F(GroupTableTest, AGroupCountsForItsOwnerAlsoAfterARewrite) {
   GroupTable table;
   ASSERT_TRUE(table.Apply(Encode(GroupRecord{.id = "g"})).ok());
