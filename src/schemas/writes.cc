@@ -44,7 +44,7 @@ void Registry::DecideAndAppend() {
   std::vector<Record> records;
   Reply reply = Decide(job, records);
   // The deletion has found its own effect.
-  if (job.unconfirmed && absl::IsNotFound(reply.status())) reply = *job.unconfirmed;
+  if (job.unconfirmed && IsAlreadyDeleted(reply.status())) reply = *job.unconfirmed;
   if (records.empty()) return EndWrite(std::move(reply));
   if (absl::Status writable = CheckWritable(); !writable.ok()) return EndWrite(std::move(writable));
   constexpr int32_t kLevel = cluster::feature::kSchemaRegistry.level;

@@ -17,6 +17,14 @@ using Json = nlohmann::json;
 
 class SchemaApiTest : public testing::Test, public TestRegistry {};
 
+TEST_F(SchemaApiTest, ASubjectThatIsLiveAgainDoesNotCountAsDeleted) {
+  EXPECT_TRUE(IsAlreadyDeleted(ApiError(ApiCode::kNoSubject, "gone")));
+  EXPECT_TRUE(IsAlreadyDeleted(ApiError(ApiCode::kVersionDeleted, "soft-deleted")));
+  EXPECT_FALSE(IsAlreadyDeleted(ApiError(ApiCode::kSubjectNotDeleted, "live")));
+  EXPECT_FALSE(IsAlreadyDeleted(ApiError(ApiCode::kVersionNotDeleted, "live")));
+  EXPECT_FALSE(IsAlreadyDeleted(absl::OkStatus()));
+}
+
 TEST_F(SchemaApiTest, EqualSchemasShareAnIdAndTypesDoNot) {
   EXPECT_EQ(Add("a", {{"schema", R"("string")"}}), 1);
   EXPECT_EQ(Add("a%2Fb+c", {{"schema", R"({ "type": "string" })"}}), 1);

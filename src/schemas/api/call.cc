@@ -39,6 +39,12 @@ absl::Status MakeApiError(ApiCode code, const std::string& message) {
       message, base::reason::kSchemaRegistry, {{kApiCodeKey, base::StrCat(number)}});
 }
 
+bool IsAlreadyDeleted(const absl::Status& error) {
+  const ApiCode code = ApiCodeOf(error);
+  return absl::IsNotFound(error) && code != ApiCode::kSubjectNotDeleted &&
+         code != ApiCode::kVersionNotDeleted;
+}
+
 http::Response ToResponse(Reply reply) {
   constexpr size_t kMaxMessageBytes = 4096;  // a parser may quote a long token
   http::Response response{.content_type = std::string(http::kRegistryContentType),

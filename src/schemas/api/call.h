@@ -57,6 +57,9 @@ absl::Status ApiError(ApiCode code, const Parts&... parts) {
   return MakeApiError(code, base::StrCat(parts...));
 }
 
+// True if a deletion fails with this error because there is nothing left to delete.
+bool IsAlreadyDeleted(const absl::Status& error);
+
 // The body of a response.
 using Reply = absl::StatusOr<std::string>;
 // Errors without an ApiCode get the nearest one.
