@@ -190,6 +190,14 @@ class SwitchTest(unittest.TestCase):
         self.assertEqual(self.west.json(*self.back)["topics"][0]["lost_offsets"], 3)
         self.assertEqual(read_records(self.east.address, self.topic), read_records(self.west.address, self.topic))
 
+    def test_back_does_not_take_deleted_records_of_another_writer_for_its_copies(self):
+        self.move()
+        produce(self.east, self.topic, 0, 3)
+        self.east.run("topic", "delete-records", self.topic, "--before", "13")
+        produce(self.west, self.topic, 0, 5)
+        self.assertEqual(self.west.json(*self.back)["topics"][0]["lost_offsets"], 3)
+        self.assertEqual(read_records(self.east.address, self.topic), read_records(self.west.address, self.topic)[13:])
+
     def test_back_compresses_a_record_below_the_limit(self):
         self.east.run("topic", "alter", self.topic, "-c", "max.message.bytes=100000")
         self.move()

@@ -115,6 +115,13 @@ absl::Status BackCopier::Locate(Topic& topic, const Route& route, const Range& h
   partition.is_located = true;
   partition.copied = position.next;
   if (!partition.first_offset) {
+    const uint64_t skipped_from = std::max(here.start, PromotedEnd(topic.info, route.partition));
+    if (position.is_unproven && skipped_from < position.next) {
+      notes_.Once(base::StrCat(route.name(), ": offsets ", skipped_from, " to ", position.next - 1,
+                               " may never have been copied back: the source has deleted its "
+                               "records there, and does not remember who wrote them"));
+      topic.lost_offsets += position.next - skipped_from;
+    }
     partition.first_offset = position.next;
     partition.first_goal = here.end;
   }

@@ -89,6 +89,7 @@ absl::StatusOr<BackPosition> BackLog::Locate(const SourceRange& range) const {
     if (!absl::IsUnimplemented(remembered.status())) CAIRN_RETURN_IF_ERROR(remembered.status());
     position.sequence =
         remembered.ok() ? SequenceAfter(*remembered, 1) : SequenceAfter(0, first - promoted_end_);
+    position.is_unproven = first > promoted_end_ && remembered.value_or(-1) < 0;
   }
   return position;
 }

@@ -33,6 +33,8 @@ struct BackPosition {
   uint64_t next = 0;     // in the promoted topic: the offset after the last copied record
   int32_t sequence = 0;  // of the next batch
   bool is_shifted = false;
+  // The source has deleted its records after the promotion, and does not remember who wrote them.
+  bool is_unproven = false;
 };
 
 class BackLog {
