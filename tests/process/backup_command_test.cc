@@ -224,6 +224,24 @@ TEST_F(BackupTest, ATopicWithOtherRecordsIsRefusedAndTheOthersAreRestored) {
   EXPECT_EQ(Records(target_, "logs", 1), Records(source_, "logs", 1));
 }
 
+TEST_F(BackupTest, RecordsThatTheTopicHasDeletedDoNotCountAsPresent) {
+  Run(source_, {"topic", "create", "orders"});
+  Run(source_, {"produce", "orders"}, "a\nb\nc\n");
+  BackUp();
+  const auto restore = At(source_, {"restore", "--from", place_, "--topic", "orders"});
+
+  Run(source_, {"topic", "delete-records", "orders", "--before", "2"});
+  const auto partial = RunCommand(restore);
+  EXPECT_EQ(partial.exit_code, 0) << partial.out << partial.err;
+  EXPECT_THAT(partial.out, HasSubstr("offsets 0 to 1 are not restored"));
+  EXPECT_THAT(partial.out, HasSubstr("restored 1 record,"));
+
+  Run(source_, {"topic", "delete-records", "orders", "--before", "3"});
+  const auto nothing = RunCommand(restore);
+  EXPECT_EQ(nothing.exit_code, 1) << nothing.out << nothing.err;
+  EXPECT_THAT(nothing.out, HasSubstr("begins after the records that are to be restored"));
+}
+
 TEST_F(BackupTest, ADamagedObjectIsNamed) {
   Fill(source_, "orders", 1);
   BackUp();

@@ -134,6 +134,11 @@ TEST_F(RestoreTest, ATopicComesBackAsItWasBesideThePresentOne) {
   EXPECT_THAT(Restore(first_, then), HasSubstr("restored 2 records, 2 of them already present"));
   Restore(first_, {then[0], then[1], then[2], then[3], "--as", "orders-then"});
   EXPECT_EQ(Run(first_, {"consume", "orders-then"}), "good\nalso good\n");
+  // The third record is not "already present".
+  const auto later = RunCommand(Cairn({"restore", "--from", place_, "--topic", "orders", "--as",
+                                       "orders-then", "--addr", first_.address()}));
+  EXPECT_EQ(later.exit_code, 1) << later.out << later.err;
+  EXPECT_THAT(later.out, HasSubstr("was restored up to an earlier time"));
   Run(first_, {"produce", "orders-then"}, "better\n");
   EXPECT_EQ(Run(first_, {"consume", "orders-then"}), "good\nalso good\nbetter\n");
   EXPECT_EQ(Run(first_, {"consume", "orders"}), "good\nalso good\na mistake\n");

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <iterator>
 #include <map>
 #include <utility>
 
@@ -109,11 +110,36 @@ absl::Status CheckExisting(const TopicInfo& here,
   return absl::OkStatus();
 }
 
+// Records that the existing topic has deleted can be neither compared nor written again.
+absl::Status SkipDeletedRecords(const TopicInfo& here,
+                                const std::vector<PartitionWork*>& partitions,
+                                std::vector<std::string>& notes) {
+  uint64_t present = 0;
+  std::vector<std::string> skipped;
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    backup::ChainPlan& chain = partitions[i]->chain;
+    const uint64_t start = std::min(here.partitions[i].log_start, chain.end_offset);
+    present += chain.end_offset - start;
+    if (start <= chain.first_offset) continue;
+    chain.records -= std::min(chain.records, start - chain.first_offset);
+    skipped.push_back(base::StrCat(here.name, "/", i, "  offsets ", chain.first_offset, " to ",
+                                   start - 1, " are not restored: the topic has deleted them"));
+  }
+  if (present == 0 && !skipped.empty()) {
+    return absl::AlreadyExistsError(
+        base::StrCat("topic '", here.name,
+                     "' exists and begins after the records that are to be restored; restore it "
+                     "under another name with --as, or delete it"));
+  }
+  std::ranges::move(skipped, std::back_inserter(notes));
+  return absl::OkStatus();
+}
+
 // Creates the topic, or checks that the existing topic fits. Returns the settings that it must get
 // after the copy; nullopt for a topic in use, whose settings stay.
 absl::StatusOr<std::optional<TopicSettings>> PrepareTopic(
     const std::shared_ptr<Client>& client, const TopicWork& topic,
-    const std::vector<PartitionWork*>& partitions, bool keep_all) {
+    const std::vector<PartitionWork*>& partitions, bool keep_all, std::vector<std::string>& notes) {
   Admin admin(client);
   std::vector<const backup::ChainPlan*> chains;
   chains.reserve(partitions.size());
@@ -140,6 +166,7 @@ absl::StatusOr<std::optional<TopicSettings>> PrepareTopic(
     is_empty = is_empty && range.log_start == range.high_watermark;
   }
   CAIRN_RETURN_IF_ERROR(CheckExisting(here, chains));
+  CAIRN_RETURN_IF_ERROR(SkipDeletedRecords(here, partitions, notes));
   if (!is_empty) return interrupted ? afterwards : unchanged;
   // Every cluster has the topic `default`, with settings of its own.
   CAIRN_RETURN_IF_ERROR(BeginRestoring(admin, wanted, here.settings));
@@ -266,7 +293,7 @@ absl::Status CopyTopics(const std::shared_ptr<Client>& client, env::ObjectStore&
   for (size_t i = 0; i < work.topics.size(); ++i) {
     const TopicWork& topic = work.topics[i];
     if (topic.refused || topic.how != TopicWork::How::kCopy) continue;
-    const auto settings = PrepareTopic(client, topic, work.PartitionsOf(i), keep_all);
+    const auto settings = PrepareTopic(client, topic, work.PartitionsOf(i), keep_all, work.notes);
     if (!settings.ok()) {
       work.Refuse(i, settings.status());
     } else if (*settings) {

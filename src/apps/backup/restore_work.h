@@ -90,7 +90,9 @@ absl::Status CopyTopics(const std::shared_ptr<Client>& client, env::ObjectStore&
 
 // Chooses which topics are linked: those that the cluster does not have yet.
 absl::Status ChooseLinked(Admin& admin, RestoreWork& work);
-// Makes them.
+// Refuses each topic that an earlier run has linked if it ends before the planned records do.
+absl::Status CheckEarlierLinks(Client& client, RestoreWork& work);
+// Makes the chosen topics.
 absl::Status LinkTopics(Admin& admin, env::ObjectStore& store, bool keep_all,
                         const base::Uuid& into, RestoreWork& work);
 

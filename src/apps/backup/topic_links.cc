@@ -7,7 +7,9 @@
 #include "apps/workers.h"
 #include "archive/object_names.h"
 #include "base/status_macros.h"
+#include "base/strings.h"
 #include "broker/chain_link.h"
+#include "client/client_impl.h"
 #include "env/posix.h"
 #include "env/random_uuid.h"
 
@@ -118,6 +120,27 @@ absl::Status ChooseLinked(Admin& admin, RestoreWork& work) {
     // Other topics are copied or compared: every cluster has the topic `default`.
     if (here->restored_from == archive::TopicFolder(work.cluster, topic.archived.folder())) {
       topic.how = How::kThere;
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckEarlierLinks(Client& client, RestoreWork& work) {
+  for (size_t i = 0; i < work.topics.size(); ++i) {
+    if (work.topics[i].how != How::kThere) continue;
+    for (const PartitionWork* planned : work.PartitionsOf(i)) {
+      const backup::RestoreTarget& target = planned->target;
+      const auto range = client::DescribeRange(client.impl(), target.topic, target.partition);
+      // The original may have got more partitions since.
+      if (!absl::IsNotFound(range.status())) CAIRN_RETURN_IF_ERROR(range.status());
+      const uint64_t end = range.ok() ? range->high_watermark : 0;
+      if (end >= planned->chain.end_offset) continue;
+      work.Refuse(
+          i, absl::AlreadyExistsError(base::StrCat(
+                 "topic '", target.topic, "' was restored up to an earlier time: partition ",
+                 target.partition, " ends at offset ", end, ", not at ", planned->chain.end_offset,
+                 "; restore it under another name with --as, or delete it")));
+      break;
     }
   }
   return absl::OkStatus();

@@ -182,6 +182,7 @@ absl::StatusOr<RestoreWork> Restore(env::ObjectStore& store, RestoreFlags& flags
     CAIRN_RETURN_IF_ERROR(ChooseLinked(admin, work));
   }
   CAIRN_RETURN_IF_ERROR(PlanPartitions(store, flags.choice, work));
+  CAIRN_RETURN_IF_ERROR(CheckEarlierLinks(*client, work));
   CAIRN_RETURN_IF_ERROR(RestoreSchemas(
       client, store, is_archive.value_or(false) ? StoreKind::kArchive : StoreKind::kBackup,
       flags.choice, work));
