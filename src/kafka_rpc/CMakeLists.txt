@@ -1,5 +1,5 @@
 cairn_layer(kafka_rpc
-  SOURCES api_versions.cc call.cc changes.cc client_identity.cc dispatch.cc kafka_server.cc refusals.cc repeats.cc
+  SOURCES admission.cc api_versions.cc call.cc changes.cc client_identity.cc dispatch.cc kafka_server.cc refusals.cc repeats.cc
           cluster/log_dirs.cc cluster/node_throttles.cc cluster/quorum.cc cluster/reassignments.cc
           connection/connection.cc connection/connections.cc connection/sasl.cc
           gateway/pass_on.cc gateway/passed_calls.cc

@@ -42,9 +42,11 @@ inline constexpr size_t kMaxFetchPartitions = 100'000;
 inline constexpr int64_t kFirstRequestNs = 10'000'000'000;
 // From there to the end of a login, where there has to be one: longer than wrong passwords wait.
 inline constexpr int64_t kLoginNs = 30'000'000'000;
-// How long requests wait for a starting node to learn its cluster, and how often they check. Many
-// clients give up when their only broker closes the connection.
-inline constexpr int64_t kNodeStartNs = 10'000'000'000;
+// librdkafka asks for a group's coordinator again at most once a second.
+inline constexpr int64_t kStuckOffsetsNs = 2'000'000'000;
+// For this long after a node's start, requests wait for it to catch up, because many clients give
+// up when their only broker closes the connection. Afterwards they do better at another node.
+inline constexpr int64_t kNodeStartMs = 10'000;
 inline constexpr int64_t kNodeStartPollNs = 20'000'000;
 // Of a connection on which nothing happens: as long as Kafka's own brokers have.
 inline constexpr int64_t kIdleNs = 600'000'000'000;

@@ -197,7 +197,8 @@ void AdminService::ListTopics(UnaryCall* call, const v1::ListTopicsRequest* /*re
 void AdminService::DescribeTopic(UnaryCall* call, const v1::DescribeTopicRequest* request,
                                  v1::DescribeTopicResponse* response) {
   call->report().SetPartition(request->name(), 0);
-  if (!call->MayUse(request->name())) return;
+  // Producers choose partitions by this answer, and the topic may have grown since the snapshot.
+  if (!call->MayUse(request->name()) || !call->HasCaughtUp(context_.node)) return;
   auto topic = context_.broker.DescribeTopic(request->name());
   if (!topic.ok()) {
     call->End(topic.status());

@@ -27,11 +27,8 @@ NodeHealth HealthCheck::Health() const {
         absl::UnavailableError("unknown until the node has joined the cluster");
     return health;
   }
-  // Such a node would make all of its clients wait.
-  if (const NodeDependencies& uses = core_.dependencies;
-      uses.on_access_policy || uses.on_users || uses.on_acls) {
-    health.replicas = core_.gate->CheckCaughtUp();
-  }
+  // Such a node serves no Kafka client.
+  health.replicas = core_.gate->CheckCaughtUp();
   const auto view = core_.metadata();
   if (view->metadata.next_topic == TopicNumber(1)) {
     health.replicas = absl::UnavailableError("the topic \"default\" is being created");

@@ -58,9 +58,12 @@ std::vector<broker::TopicInfo> Topics::ListTopics() const {
 
 absl::StatusOr<GroupId> Topics::FindGroup(std::string_view name, PartitionId partition) const {
   CAIRN_RETURN_IF_ERROR(core_.CheckRunning());
+  const absl::Status caught_up = core_.gate->CheckCaughtUp();
   MetadataGate::View view;
   CAIRN_ASSIGN_OR_RETURN(const Topic* topic, FindServedTopic(core_, name, view));
   const auto count = static_cast<int32_t>(topic->partitions.size());
+  // The topic may have grown while the node was down.
+  if (partition >= PartitionId(count)) CAIRN_RETURN_IF_ERROR(caught_up);
   if (partition < PartitionId(0) || partition >= PartitionId(count)) {
     return base::MakeError(absl::StatusCode::kNotFound,
                            base::StrCat("topic \"", name, "\" has partitions 0 to ", count - 1,

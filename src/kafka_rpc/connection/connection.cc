@@ -7,6 +7,7 @@
 #include "base/response_room.h"
 #include "base/strings.h"
 #include "kafka/big_endian.h"
+#include "kafka_rpc/admission.h"
 #include "kafka_rpc/limits.h"
 #include "kafka_rpc/throttling.h"
 
@@ -14,19 +15,8 @@ namespace cairn::kafka_rpc {
 namespace {
 
 constexpr int16_t kProduce = static_cast<int16_t>(kafka::ApiKey::kProduce);
-
-bool AwaitsAcls(const Services& services) {
-  return services.guards.access != nullptr && services.guards.access->awaits_rules();
-}
-
-// True once the node can answer Metadata and check logins.
-bool KnowsItsCluster(const Services& services) {
-  const auto view = services.node.metadata();
-  const bool has_first_topic = view->metadata.next_topic != cluster::TopicNumber(1);
-  const auto& logins = services.guards.logins;
-  return has_first_topic && view->metadata.FindNode(services.node.id()) != nullptr &&
-         (logins == nullptr || logins->users().complete()) && !AwaitsAcls(services);
-}
+constexpr int16_t kAddOffsetsToTxn = static_cast<int16_t>(kafka::ApiKey::kAddOffsetsToTxn);
+constexpr int16_t kEndTxn = static_cast<int16_t>(kafka::ApiKey::kEndTxn);
 
 }  // namespace
 
@@ -102,9 +92,21 @@ Connection::Step Connection::TakeRequest() {
 }
 
 bool Connection::WaitsForNode(int16_t api) {
-  if (node_started_ || api == static_cast<int16_t>(kafka::ApiKey::kApiVersions)) return false;
-  node_started_ = KnowsItsCluster(context_.services) || now_ns() - started_ns_ > kNodeStartNs;
   if (node_started_) return false;
+  const Services& services = context_.services;
+  const absl::Status serving = CheckServing(services);
+  node_started_ = serving.ok();
+  if (node_started_) return false;
+
+  // Some clients take a node that does not answer ApiVersions for an old broker. But after that
+  // answer, others report a closed connection as a failed login, and give up.
+  const bool asks_versions = api == static_cast<int16_t>(kafka::ApiKey::kApiVersions);
+  if (asks_versions && !client_->has_to_log_in()) return false;
+
+  if (services.node.gate().running_ms() >= kNodeStartMs) {
+    Refuse(base::StdView(serving.message()));
+    return true;
+  }
   if (!std::exchange(polls_node_, true)) {
     context_.loop.PostAfter(kNodeStartPollNs, [weak = weak_from_this()] {
       const auto self = weak.lock();
@@ -216,9 +218,6 @@ bool Connection::AdmitsRequest() {
         "password (SASL), or a certificate");
   } else if (token_ && !services.guards.logins->Check(*token_).ok()) {
     Refuse("the client's token has expired or was withdrawn, and it has not authenticated again");
-  } else if (AwaitsAcls(services)) {
-    // Clients take an authorization error as final, but they reconnect.
-    Refuse("the node has not loaded the cluster's ACLs yet");
   }
   return socket_ != nullptr && AdmitsUser();
 }

@@ -94,7 +94,8 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   // A token of a login that is no request: its length and its bytes.
   Step TakeToken();
   void OnTokenChecked(const absl::StatusOr<security::SaslExchange::Step>& step);
-  // True while a request has to wait for this node to start. Then Advance is called again.
+  // True while this node serves no requests. Then Advance is called again, or the connection is
+  // closed.
   bool WaitsForNode(int16_t api);
   // True while a quota pauses the client. Then Advance is called again.
   bool IsPaused();

@@ -5,6 +5,7 @@
 
 #include "base/strings.h"
 #include "kafka/field_codec.h"
+#include "kafka_rpc/admission.h"
 #include "kafka_rpc/connection/sasl_login.h"
 #include "kafka_rpc/records/fetch_session.h"
 #include "kafka_rpc/served.h"
@@ -64,8 +65,8 @@ void AnswerPassed(const Services& services, env::Executor& loop, std::string pay
     if (request->frame.view.size() < kafka::kLengthBytes) {
       return done(absl::InvalidArgumentError("a request without its length"));
     }
-    if (services.guards.access != nullptr && services.guards.access->awaits_rules()) {
-      return done(security::RulesUnknown());
+    if (absl::Status serving = CheckServing(services); !serving.ok()) {
+      return done(std::move(serving));
     }
     const auto client = std::make_shared<const ClientIdentity>(
         ClientIdentity(services.guards, std::string(request->address))

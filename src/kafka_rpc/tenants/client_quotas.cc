@@ -101,9 +101,6 @@ absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const AlterClientQuotasRequest
 
 void Handle(const Services& services, const CallPtr& call,
             const DescribeClientQuotasRequest& request) {
-  // Without a response, clients try again.
-  if (!services.node.gate().caught_up())
-    return call->Refuse("the node is waiting for cluster metadata");
   DescribeClientQuotasResponse response;
   if (!call->Permits()) {
     response.error = Code(ErrorCode::kClusterNotPermitted);

@@ -101,9 +101,6 @@ std::map<std::string_view, PasswordPlan> ReadPasswordChanges(
 
 void Handle(const Services& services, const CallPtr& call,
             const DescribeUserScramCredentialsRequest& request) {
-  // Without a response, clients try again.
-  if (!services.node.gate().caught_up())
-    return call->Refuse("the node is waiting for cluster metadata");
   DescribeUserScramCredentialsResponse response;
   if (!call->Permits()) {
     response.error = Code(ErrorCode::kClusterNotPermitted);

@@ -107,8 +107,6 @@ class ConfigsAnswer {
       return Refusal{ErrorCode::kGroupNotPermitted, "not permitted to describe this group"};
     }
     if (resource.name.empty()) return Refusal{ErrorCode::kInvalidRequest, "a group ID is required"};
-    if (!services_.node.gate().caught_up())
-      return Refusal{ErrorCode::kRequestTimedOut, "the node is waiting for cluster metadata"};
     const cluster::GroupSettings settings =
         cluster::SettingsOfGroup(services_.node.metadata()->metadata.group_settings, resource.name);
     const cluster::GroupSettings effective = cluster::WithQueueDefaults(settings);

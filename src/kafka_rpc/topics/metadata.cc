@@ -154,9 +154,6 @@ void FinishAutoCreation(const Services& services, const std::shared_ptr<AutoCrea
 Creations TopicsToMake(const Services& services, const Call& call, const MetadataRequest& request) {
   Creations names;
   if (!services.auto_create || !request.auto_create || !request.topics) return names;
-  // Until it knows all of them, a node takes none for missing.
-  if (absl::IsUnavailable(services.node.DescribeTopic(broker::kDefaultTopic).status()))
-    return names;
   const auto view = services.node.metadata();
   for (const MetadataRequest::Topic& asked : *request.topics) {
     if (names.started.size() == kMaxCreated) break;
