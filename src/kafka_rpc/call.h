@@ -54,6 +54,8 @@ class CallOwner {
   virtual KafkaObserver& observer() = 0;     // any thread
 
   BrokerView broker_view = BrokerView::kEachNode;  // applies to clients of a gateway
+  // Such a client needs help to replace a coordinator that has stopped (docs/adr/0071).
+  bool may_be_librdkafka = true;
   std::optional<ShareSession> share_session;
   transactions::Origin origin;
   VerifiedPartitions verified;  // any thread
@@ -157,6 +159,7 @@ class Call : public std::enable_shared_from_this<Call> {
 
   FetchSession& fetch_session() const { return owner_->fetch_session(); }
   BrokerView& broker_view() const { return owner_->broker_view; }
+  bool& may_be_librdkafka() const { return owner_->may_be_librdkafka; }
   std::optional<ShareSession>& share_session() const { return owner_->share_session; }
   SaslLogin& login() const { return owner_->login(); }
   void LogIn(const security::Login& login) const { owner_->LogIn(login); }

@@ -21,3 +21,6 @@ cairn_script_test(kafka/records-of-confluent-serializers-are-decoded-through-a-r
   COMMAND tests/kafka/schema_registry_test $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/kafka-clients LABELS kafka interop TIMEOUT 300)
 cairn_script_test(kafka/slow-clients-slow-only-themselves
   COMMAND tests/kafka/slow_clients_test $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/kafka-clients LABELS kafka interop slow TIMEOUT 900)
+cairn_script_test(kafka/running-clients-survive-stopped-and-starting-nodes
+  COMMAND tests/schemas/run $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/kafka-clients tests/kafka/failover_test.py
+  LABELS kafka cluster interop slow TIMEOUT 600)

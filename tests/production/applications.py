@@ -1,6 +1,5 @@
 """The clients of the suite `production`. Each is a thread with its own user, and records what the cluster confirmed to it."""
 import json
-import queue
 import random
 import threading
 import time
@@ -140,20 +139,6 @@ class Billing(Application):
                 self.note(failure.args[0])
         raise AssertionError(f"{call.__name__} keeps failing")
 
-    def send_offsets(self, offsets, membership, timeout_s):
-        """librdkafka 2.16 can ignore this call's timeout when the group's coordinator is killed. Then this raises queue.Empty."""
-        results = queue.SimpleQueue()
-
-        def send():
-            try:
-                results.put(self.producer.send_offsets_to_transaction(offsets, membership, timeout_s))
-            except KafkaException as failure:
-                results.put(failure)
-
-        threading.Thread(target=send, daemon=True).start()
-        if (failure := results.get(timeout=2 * timeout_s)) is not None:
-            raise failure
-
     def step(self):
         # The commit names the generation of the first record, so it fails for a batch that spans a rebalance.
         orders, membership = [], self.consumer.consumer_group_metadata()
@@ -170,12 +155,10 @@ class Billing(Application):
                 self.retry(self.producer.abort_transaction)
                 self.aborted += 1
             self.write(orders)
-            self.retry(self.send_offsets, offsets_after(orders), membership)
+            self.retry(self.producer.send_offsets_to_transaction, offsets_after(orders), membership)
             self.retry(self.producer.commit_transaction)
             self.ledger += [order["number"] for order in orders]
             return
-        except queue.Empty:
-            self.errors["send_offsets_to_transaction ignored its timeout"] += 1
         except KafkaException as failure:
             if not failure.args[0].txn_requires_abort():
                 raise

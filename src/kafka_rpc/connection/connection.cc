@@ -10,6 +10,7 @@
 #include "kafka_rpc/admission.h"
 #include "kafka_rpc/limits.h"
 #include "kafka_rpc/throttling.h"
+#include "kafka_rpc/topics/cluster_view.h"
 
 namespace cairn::kafka_rpc {
 namespace {
@@ -319,6 +320,8 @@ void Connection::OnAnswered(const std::shared_ptr<Call>& call) {
   if (socket_ == nullptr) return;
   paused_until_ns_ = std::max(paused_until_ns_, call->paused_until_ns());
   const kafka::RequestHeader& header = call->header();
+  if (header.key == kAddOffsetsToTxn && may_be_librdkafka) added_offsets_ns_ = now_ns();
+  if (header.key == kEndTxn) added_offsets_ns_.reset();
   context_.services.observer.OnRequest({.api = header.key,
                                         .version = header.version,
                                         .client_id = header.client_id.value_or(""),
@@ -372,6 +375,7 @@ void Connection::ForEachUnanswered(Do what) {
 
 void Connection::Poll(int64_t now) {
   ForEachUnanswered([now](Call& call) { call.Poll(now); });
+  CheckStuckOffsets(now);
   if (socket_ == nullptr) return;
   if (token_ && token_->is_withdrawn()) {
     return Refuse("the signing key or issuer of the client's token was removed or changed");
@@ -395,6 +399,15 @@ void Connection::Poll(int64_t now) {
              now - std::max(read_ns_, written_ns_) > kIdleNs) {
     Close();
   }
+}
+
+// After AddOffsetsToTxn, librdkafka sends the offsets to the group coordinator that it remembers.
+// If that node has left the list of brokers, it waits until any of its connections changes.
+void Connection::CheckStuckOffsets(int64_t now) {
+  if (!added_offsets_ns_ || now - *added_offsets_ns_ < kStuckOffsetsNs) return;
+  if (!unanswered_.empty() || writing_ || !HasLostBroker(context_.services)) return;
+  added_offsets_ns_.reset();
+  Refuse("a transactional producer may be waiting for a group coordinator that has stopped");
 }
 
 void Connection::CheckProgress(int idle_checks, const base::MemoryPool& pool,

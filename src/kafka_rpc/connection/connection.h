@@ -103,6 +103,8 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   bool AdmitsRequest();
   bool AdmitsUser();
   bool MayBegin(int16_t api, size_t frame_bytes) const;
+  // Closes the connection if the client seems to wait for a group coordinator that is gone.
+  void CheckStuckOffsets(int64_t now);
   // Closes the connection if its transfer has stalled, sooner while others wait for `pool`.
   void CheckProgress(int idle_checks, const base::MemoryPool& pool, std::string_view why);
   bool TakeMemory(size_t frame_bytes);
@@ -154,6 +156,8 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   int64_t read_ns_ = 0;     // when something was read last
   // Since when the frame at begin_ is being read, without its wait for memory.
   std::optional<int64_t> frame_began_ns_;
+  // When AddOffsetsToTxn was answered, until the transaction ends.
+  std::optional<int64_t> added_offsets_ns_;
   int64_t write_began_ns_ = 0;
   int64_t written_ns_ = 0;
   uint64_t read_bytes_ = 0;

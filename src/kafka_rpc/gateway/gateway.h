@@ -21,13 +21,16 @@ enum class BrokerView : uint8_t {
   kOneBroker,  // one broker that has every replica, leads and coordinates
 };
 
+// For the software name in ApiVersions, which may be empty. Applications rename librdkafka.
+constexpr bool MayBeLibrdkafka(std::string_view software) {
+  return software != "apache-kafka-java" && software != "sarama" && software != "kgo";
+}
+
 // The view for a client that has sent ApiVersions with this software name, or with none. librdkafka
-// before 2.10 confuses brokers that share an address, and applications rename it; kafkajs lists
-// each group once for each broker.
+// before 2.10 confuses brokers that share an address; kafkajs lists each group once for each
+// broker.
 constexpr BrokerView BrokerViewFor(std::string_view software) {
-  const bool handles_shared_address =
-      software == "apache-kafka-java" || software == "sarama" || software == "kgo";
-  return handles_shared_address ? BrokerView::kEachNode : BrokerView::kOneBroker;
+  return MayBeLibrdkafka(software) ? BrokerView::kOneBroker : BrokerView::kEachNode;
 }
 
 struct Gateway {

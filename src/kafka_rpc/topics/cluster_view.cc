@@ -9,6 +9,18 @@
 
 namespace cairn::kafka_rpc {
 
+bool HasLostBroker(const Services& services) {
+  // librdkafka remembers a coordinator for 15 minutes by default.
+  constexpr int64_t kRemovedRecentlyMs = 3'600'000;
+  const int64_t now_ms = services.clock.WallMs();
+  const auto view = services.node.metadata();
+  return std::ranges::any_of(view->metadata.nodes, [&](const auto& entry) {
+    const cluster::NodeInfo& node = entry.second;
+    if (!node.is_member()) return now_ms - node.state_since_ms < kRemovedRecentlyMs;
+    return !node.holds_name() || !services.node.Answers(node.id);
+  });
+}
+
 ClusterView::ClusterView(const Services& services, const Call& call)
     : services_(services),
       view_(services.node.metadata()),
@@ -53,6 +65,16 @@ std::vector<ClusterView::Broker> ClusterView::UnavailableBrokers() {
     if (const std::optional<Broker> broker = BrokerOf(node)) unavailable.push_back(*broker);
   }
   return unavailable;
+}
+
+std::vector<ClusterView::Broker> ClusterView::RecentlyLostBrokers() {
+  std::vector<Broker> lost = UnavailableBrokers();
+  std::erase_if(lost, [this](const Broker& broker) {
+    const NodeId id(broker.id);
+    // The successor of a replaced node may have its address.
+    return !metadata().FindNode(id)->holds_name() || !services_.node.AnsweredRecently(id);
+  });
+  return lost;
 }
 
 void ClusterView::DescribePartition(const cluster::Topic& topic, size_t number,

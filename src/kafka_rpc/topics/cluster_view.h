@@ -18,6 +18,9 @@
 
 namespace cairn::kafka_rpc {
 
+// True if a client may still take a node that Metadata omits for a coordinator.
+bool HasLostBroker(const Services& services);
+
 // What it returns borrows from it.
 class ClusterView {
  public:
@@ -33,6 +36,8 @@ class ClusterView {
   int32_t controller_id() const;
   // The other members, which are dead or do not answer.
   std::vector<Broker> UnavailableBrokers();
+  // Those of them that have answered recently. They lead nothing, and are in sync nowhere.
+  std::vector<Broker> RecentlyLostBrokers();
 
   // `row` is empty.
   void DescribePartition(const cluster::Topic& topic, size_t number,

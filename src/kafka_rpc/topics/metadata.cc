@@ -1,4 +1,6 @@
 // Metadata: which nodes and topics there are, and who leads which partition.
+#include <algorithm>
+#include <iterator>
 #include <map>
 #include <set>
 #include <string>
@@ -60,6 +62,10 @@ class MetadataAnswer {
 
   void Fill(const MetadataRequest& request, const Creations& created) {
     response_.nodes = cluster_.brokers();
+    // librdkafka notices that a coordinator is gone only by its failed attempts to connect.
+    if (call_.may_be_librdkafka()) {
+      std::ranges::copy(cluster_.RecentlyLostBrokers(), std::back_inserter(response_.nodes));
+    }
     response_.cluster_id = cluster_.cluster_id();
     response_.controller_id = cluster_.controller_id();
     if (!request.topics || (request.topics->empty() && call_.header().version == 0)) {

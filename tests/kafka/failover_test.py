@@ -1,0 +1,155 @@
+"""Kafka clients at their default settings, while nodes stop and start. Run it with tests/schemas/run."""
+import asyncio
+import contextlib
+import os
+import signal
+import struct
+import threading
+import unittest
+
+import aged
+import aiokafka
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient
+from harness import LIMIT_S, Cairn, Lab, wait_until
+from kafka_client import KafkaClient, text
+
+FIND_COORDINATOR = 10
+GROUP, TRANSACTION = b"\0", b"\1"
+
+
+def name_coordinated_by(port, node_id, kind, prefix):
+    with contextlib.closing(KafkaClient(port, None)) as client:
+        def coordinator_of(name):
+            response = client.ask(FIND_COORDINATOR, 1, text(name) + kind)
+            error, message_bytes = struct.unpack_from(">hh", response, 4)
+            return None if error else struct.unpack_from(">i", response, 8 + max(message_bytes, 0))[0]
+
+        names = (f"{prefix}-{number}" for number in range(1000))
+        return next(name for name in names if wait_until(lambda name=name: coordinator_of(name), f"{name} has a coordinator") == node_id)
+
+
+class Processor:
+    """An exactly-once producer that commits offsets. Its calls run on a thread, because librdkafka can ignore their timeouts."""
+
+    def __init__(self, address, transactional_id, group):
+        consumer = Consumer({"bootstrap.servers": address, "group.id": group, "log_level": 0})
+        self.group = consumer.consumer_group_metadata()
+        consumer.close()
+        self.producer = Producer({"bootstrap.servers": address, "transactional.id": transactional_id, "log_level": 0})
+        self.producer.init_transactions(LIMIT_S)
+        self.commits, self.failure, self.ending = 0, None, threading.Event()
+
+    @staticmethod
+    def retry(call, *arguments):
+        while True:
+            try:
+                return call(*arguments, 10)
+            except KafkaException as failure:
+                if not failure.args[0].retriable():
+                    raise
+
+    def transact(self):
+        self.producer.begin_transaction()
+        for partition in range(3):
+            self.producer.produce("orders", "order", partition=partition)
+        self.retry(self.producer.send_offsets_to_transaction, [TopicPartition("orders", 0, self.commits)], self.group)
+        self.retry(self.producer.commit_transaction)
+        self.commits += 1
+
+    def start(self, pause_s):
+        """The pause is the pace of the application."""
+        def work():
+            try:
+                self.transact()
+                while not self.ending.wait(pause_s):
+                    self.transact()
+            except KafkaException as failure:
+                self.failure = failure
+
+        self.thread = threading.Thread(target=work, daemon=True)
+        self.thread.start()
+
+    def await_commit(self, what):
+        before = self.commits
+        wait_until(lambda: self.commits > before or self.failure, what)
+        assert self.failure is None, self.failure
+
+
+class FailoverTest(unittest.TestCase):
+    def setUp(self):
+        self.lab = self.enterContext(Lab(os.environ["PROGRAM"]))
+
+    def test_busy_and_idle_librdkafka_producers_survive_their_group_coordinator(self):
+        cluster = Cairn(self.lab, "node", 3, without=["secured"])
+        cluster.run("topic", "create", "orders", "--partitions", "3")
+        cluster.await_settled()
+        port, victim, ids = cluster.ports[0], cluster.nodes[2], cluster.node_ids()
+        victim_id = ids[victim.name]
+
+        def processors(kind):
+            return [Processor(cluster.address, name_coordinated_by(port, node_id, TRANSACTION, f"{kind}-{node_id}"),
+                              name_coordinated_by(port, victim_id, GROUP, f"{kind}-{node_id}")) for node_id in ids.values()]
+
+        busy, idle = processors("busy"), processors("idle")
+        for processor in busy + idle:
+            processor.transact()
+        for processor in busy:
+            processor.start(pause_s=0.2)
+
+        victim.stop()
+        for processor in busy:
+            processor.await_commit("a busy producer commits after the kill")
+        admin = AdminClient({"bootstrap.servers": cluster.nodes[0].address, "log_level": 0})
+        wait_until(lambda: victim_id not in admin.list_topics(timeout=LIMIT_S).brokers, "the node leaves the list of brokers")
+        admin.list_consumer_groups(request_timeout=LIMIT_S).result()
+
+        for processor in idle:
+            # As its periodic refresh of the metadata would, this makes it drop the node.
+            wait_until(lambda one=processor: victim_id not in one.producer.list_topics("orders", LIMIT_S).brokers, "a producer drops the node")
+            processor.start(pause_s=0.2)
+        for processor in busy + idle:
+            processor.await_commit("a producer commits after the node has left the list")
+            processor.ending.set()
+        for processor in busy + idle:
+            processor.thread.join(LIMIT_S)
+        expected = 3 * sum(processor.commits for processor in busy + idle)
+        wait_until(lambda: cluster.run("consume", "orders").count("order") == expected, "each committed record is read once")
+
+    def test_a_starting_node_fails_no_login_and_shows_no_old_topic(self):
+        password = self.lab.write("password", "password-of-all\n")
+        operator = ("--user", "admin", "--password-file", password)
+        cluster = Cairn(self.lab, "node", 3, ("--passwords", "--admin-password-file", password), operator)
+        cluster.await_settled()
+        cluster.run("topic", "create", "orders", "--partitions", "2")
+        aged.force_snapshot(cluster.nodes, operator)
+        first = cluster.nodes[0]
+        first.stop(signal.SIGTERM)
+        cluster.run_until_ok("topic", "alter", "orders", "--partitions", "6")
+        for node in cluster.nodes[1:]:
+            node.stop(signal.SIGTERM)
+        first.start_listening()
+
+        errors = []
+        producer = Producer({"bootstrap.servers": first.address, "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-256",
+                             "sasl.username": "admin", "sasl.password": "password-of-all", "error_cb": errors.append, "log_level": 0})
+
+        async def partitions_for_aiokafka():
+            async with aiokafka.AIOKafkaProducer(bootstrap_servers=first.address, security_protocol="SASL_PLAINTEXT", sasl_mechanism="PLAIN",
+                                                 sasl_plain_username="admin", sasl_plain_password="password-of-all") as client:
+                return await client.partitions_for("orders")
+
+        with self.assertRaises(aiokafka.errors.KafkaConnectionError):
+            asyncio.run(partitions_for_aiokafka())
+        wait_until(lambda: producer.poll(0.1) is not None and errors, "librdkafka notices the closed connection")
+        cluster.fails("topic", "describe", "orders", "--timeout", "2", saying="waiting for cluster metadata")
+        cluster.fails("cluster", "why", "--timeout", "2", saying="has not caught up")
+
+        cluster.start_all()
+        self.assertEqual(len(producer.list_topics("orders", LIMIT_S).topics["orders"].partitions), 6)
+        self.assertEqual(len(asyncio.run(partitions_for_aiokafka())), 6)
+        producer.poll(0)
+        self.assertNotIn(KafkaError._AUTHENTICATION, [error.code() for error in errors])
+
+
+unittest.main()
