@@ -8,7 +8,7 @@ cairn_layer(sim
        checks/removal_check.cc checks/replication_check.cc checks/table_history.cc checks/why_check.cc checks/write_check.cc
        clients/backup_client.cc clients/consumer_member.cc clients/group_member.cc clients/http_caller.cc clients/kafka_batches.cc
        clients/kafka_client.cc clients/kafka_committer.cc clients/kafka_connection.cc clients/kafka_consumer.cc
-       clients/kafka_producer.cc clients/kafka_teller.cc clients/loss_writer.cc clients/paced_connection.cc clients/queue_workers.cc clients/queue_team.cc clients/stream_reader.cc
+       clients/kafka_producer.cc clients/kafka_teller.cc clients/kafka_topic_watcher.cc clients/loss_writer.cc clients/paced_connection.cc clients/queue_workers.cc clients/queue_team.cc clients/stream_reader.cc
        operators/operators.cc operators/restored_topic.cc
        ports/http_port.cc ports/kafka_port.cc
        workloads/acl_workload.cc workloads/archive_workload.cc workloads/backup_workload.cc workloads/client_workloads.cc
@@ -27,9 +27,11 @@ cairn_test(sim OPTIMIZED
           scenarios/membership/commit_test.cc scenarios/membership/controller_members_test.cc scenarios/membership/feature_level_test.cc
           scenarios/membership/formation_test.cc scenarios/membership/lost_node_test.cc scenarios/membership/moved_nodes_test.cc
           scenarios/membership/metadata_gate_test.cc scenarios/membership/old_metadata_test.cc scenarios/membership/other_cluster_test.cc
+          scenarios/membership/starting_node_test.cc
           scenarios/quorums/lost_quorum_test.cc scenarios/quorums/node_lifecycle_test.cc scenarios/quorums/quorum_attack_test.cc
           scenarios/records/archived_log_test.cc scenarios/records/deleted_records_test.cc scenarios/records/kafka_fetch_test.cc
           scenarios/records/open_transaction_test.cc scenarios/records/read_source_test.cc scenarios/records/wrong_clock_test.cc
+          scenarios/replication/broken_link_test.cc
           scenarios/replication/cut_network_test.cc scenarios/replication/new_leader_test.cc scenarios/replication/new_topic_test.cc
           scenarios/replication/overload_test.cc scenarios/replication/quiescence_test.cc scenarios/replication/regression_test.cc
           scenarios/replication/replication_test.cc

@@ -58,6 +58,13 @@ void History::Acknowledged(GroupId id, const log::Batch& batch, Offset base, boo
   VerifyAcks(id, group);
 }
 
+void History::CalledDuplicate(GroupId id, const log::Batch& batch, Offset floor) {
+  const std::string key = KeyOf(batch.records);
+  world_.coverage.Reached("duplicate-without-offset");
+  world_.Note(base::StrCat("ack ", id.value(), " ", key, " duplicate"));
+  groups_[id].duplicates.emplace(key, floor);
+}
+
 void History::Refused(GroupId id, const log::Batch& batch, const absl::Status& why) {
   Group& group = groups_[id];
   const std::string key = KeyOf(batch.records);
@@ -125,6 +132,7 @@ void History::Lost(GroupId id) {
   group.keys.clear();
   group.records.clear();
   group.acks.clear();
+  group.duplicates.clear();
 }
 
 void History::AskedToDelete(GroupId id, Offset offset) {
@@ -333,9 +341,22 @@ void History::LookAt(Machine& machine, size_t number,
   VerifyAcks(id, group);
 }
 
+bool History::HasSeenAll(const Group& group, Offset from) {
+  for (auto batch = group.index_by_offset.find(from.value());
+       batch != group.index_by_offset.end() && Offset(batch->first) == from; ++batch) {
+    from = group.by_index.at(batch->second).end;
+  }
+  return from >= group.start;
+}
+
 std::string History::Missing() const {
   for (const auto& [id, group] : groups_) {
-    if (group.deleted || group.acks.empty()) continue;
+    if (group.deleted) continue;
+    for (const auto& [key, floor] : group.duplicates) {
+      if (group.keys.contains(key) || !HasSeenAll(group, floor)) continue;
+      return base::StrCat("group ", id.value(), ": ", key, ", called a duplicate, is nowhere");
+    }
+    if (group.acks.empty()) continue;
     const Ack& ack = group.acks.front();
     return base::StrCat("group ", id.value(), ": ", ack.key, ", ", ack.how, " at offset ",
                         ack.base.value(), ", is nowhere");

@@ -38,6 +38,8 @@ class History {
   // `batch` was acknowledged at `base`. `floor`: Floor() when it was first sent.
   void Acknowledged(GroupId group, const log::Batch& batch, Offset base, bool duplicate,
                     Offset floor);
+  // The same without an offset: the batch was called a duplicate.
+  void CalledDuplicate(GroupId group, const log::Batch& batch, Offset floor);
   // `batch` was refused for good: it is nowhere.
   void Refused(GroupId group, const log::Batch& batch, const absl::Status& why);
   // Everything below was acknowledged to somebody, or read behind a barrier, by now.
@@ -126,8 +128,9 @@ class History {
     std::map<uint64_t, uint64_t> index_by_offset;  // of batches: base offset to index
     std::map<std::string, Offset> keys;
     std::set<std::string> refused;
-    std::vector<Ack> acks;  // not verified yet
-    Offset shown_end;       // of what replicas have shown
+    std::map<std::string, Offset> duplicates;  // by key: the floor
+    std::vector<Ack> acks;                     // not verified yet
+    Offset shown_end;                          // of what replicas have shown
     Offset floor;
     std::map<Term, size_t> leaders;
     Offset start;  // the furthest start of any replica's log
@@ -156,6 +159,8 @@ class History {
   // What is wrong with the records that are left of a batch; empty: nothing.
   static std::string WrongRecords(Group& group, const log::Entry& entry);
   void VerifyAcks(GroupId id, Group& group);
+  // False if records from `from` on were deleted before any replica has shown them.
+  static bool HasSeenAll(const Group& group, Offset from);
 
   World& world_;
   Observer observer_;

@@ -121,6 +121,7 @@ void Workload::StartKafka() {
     Add(NewKafkaConsumer(cluster_, *this, NameOnRoute("kafka-consumer", route), route));
     Add(NewKafkaCommitter(cluster_, *this, NameOnRoute("kafka-committer", route), route));
   }
+  Add(NewKafkaTopicWatcher(cluster_, *this, "kafka-topic-watcher"));
 }
 
 void Workload::StartTableClients() {

@@ -64,8 +64,7 @@ void KafkaClient::LeaveNetwork() {
 void KafkaClient::ActIn(int64_t low_ms, int64_t high_ms) {
   world_.After(world_.Between(low_ms, high_ms), [self = shared_from_this(), this] {
     if (!workload_.stopped() || !Unfinished().empty()) return Act();
-    routed_ = false;
-    connection_.reset();
+    Disconnect();
   });
 }
 
@@ -110,6 +109,21 @@ void KafkaClient::Route() {
 void KafkaClient::Reroute() {
   routed_ = false;
   if (world_.Chance(400)) connection_.reset();
+}
+
+void KafkaClient::Disconnect() {
+  routed_ = false;
+  connection_.reset();
+}
+
+kafka::ProduceRequest KafkaClient::ProduceRequestOf(const std::string& records,
+                                                    int32_t timeout_ms) const {
+  kafka::ProduceRequest request{.acks = -1, .timeout_ms = timeout_ms};
+  request.topics.push_back(
+      {.name = target_.topic,
+       .partitions = {{.partition = target_.partition, .records = kafka::Bytes{records}}},
+       .topic_id = target_.topic_id});
+  return request;
 }
 
 void KafkaClient::RouteFailed() {

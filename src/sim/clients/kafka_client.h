@@ -63,6 +63,9 @@ class KafkaClient : public Client {
   virtual void Locate();
   void GoTo(std::string_view host, int32_t port);
   void RouteFailed();
+  // The next request goes to a random node.
+  void Disconnect();
+  const std::string& address() const { return address_; }  // of the connection
 
   // As KafkaConnection::Send. Only while routed, or from Locate.
   template <typename Response, typename Request, typename Done>
@@ -74,16 +77,12 @@ class KafkaClient : public Client {
     connection_->Send<Response>(request, version, std::move(done));
   }
 
-  // A Produce request for the target.
+  // A Produce request for the target. It borrows `records`.
+  kafka::ProduceRequest ProduceRequestOf(const std::string& records, int32_t timeout_ms) const;
   template <typename Done>
   void SendBatch(const log::Batch& batch, int32_t timeout_ms, Done done) {
     const std::string records = EncodeKafkaBatch(batch);
-    kafka::ProduceRequest request{.acks = -1, .timeout_ms = timeout_ms};
-    request.topics.push_back(
-        {.name = target_.topic,
-         .partitions = {{.partition = target_.partition, .records = kafka::Bytes{records}}},
-         .topic_id = target_.topic_id});
-    Send<kafka::ProduceResponse>(request, std::move(done));
+    Send<kafka::ProduceResponse>(ProduceRequestOf(records, timeout_ms), std::move(done));
   }
 
   // The client gives up its connection, on which the request arrives after `delay_ms`.
@@ -146,6 +145,10 @@ std::shared_ptr<Client> NewKafkaLedgerReader(SimCluster& cluster, Workload& work
 // Moves money between its accounts in transactions, with or without KIP-890.
 std::shared_ptr<Client> NewKafkaTeller(SimCluster& cluster, Workload& workload, std::string name,
                                        KafkaRoute route, bool bumps_epoch);
+// Asks random nodes for all topics. None may be missing or shorter than it was before the node
+// started, unless it was deleted.
+std::shared_ptr<Client> NewKafkaTopicWatcher(SimCluster& cluster, Workload& workload,
+                                             std::string name);
 // Commits the offsets of a consumer group, and reads them back.
 std::shared_ptr<Client> NewKafkaCommitter(SimCluster& cluster, Workload& workload, std::string name,
                                           KafkaRoute route);
