@@ -110,6 +110,7 @@ class World {
   env::SimObjectStore store{fabric};
   Coverage coverage;
   bool uses_acls = false;               // for Kafka clients, whose user name is their host
+  bool has_foreign_producers = false;   // Kafka producers have IDs of another cluster
   bool has_passwords = false;           // the machines follow the cluster's users
   bool has_registry = false;            // the machines run the schema registry
   bool archives = false;                // all machines archive there from their next start on

@@ -108,6 +108,7 @@ struct CoverageName {
 struct Coverage {
   void Judged(CoverageName<kCheckNames> check) { ++checks[check.index]; }
   void Reached(CoverageName<kRareNames> branch, uint64_t times = 1) { rare[branch.index] += times; }
+  uint64_t TimesReached(CoverageName<kRareNames> branch) const { return rare[branch.index]; }
   uint64_t TimesJudged(CoverageName<kCheckNames> check) const { return checks[check.index]; }
 
   std::array<uint64_t, kCheckNames.size()> checks{};

@@ -27,6 +27,7 @@ constexpr size_t kMaxInFlight = 5;
 constexpr size_t kMaxWindow = 3 * broker::kShortWindow;
 // Longer than a node waits before it forwards the batches of a client that ignores NOT_LEADER.
 constexpr int64_t kStubbornMs = 12'000;
+constexpr int64_t kForeignIds = int64_t{1} << 40;
 constexpr uint64_t kKafkaTableKeys = 16;
 
 class KafkaProducer : public KafkaClient {
@@ -83,6 +84,8 @@ class KafkaProducer : public KafkaClient {
                                             return RouteFailed();
                                           }
                                           producer_id_ = response->producer_id;
+                                          if (world_.has_foreign_producers)
+                                            producer_id_ += kForeignIds;
                                           next_sequence_ = 0;
                                           stored_end_ = Offset();
                                           stubborn_ = world_.Chance(150);

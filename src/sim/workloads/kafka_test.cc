@@ -38,6 +38,44 @@ TEST(KafkaSimTest, ClientsProduceAndConsumeDirectlyAndThroughGatewaysUnderFaults
   }
 }
 
+// Runs the clients alone under these faults, and returns the sum of `count` over the seeds.
+uint64_t CountInCleanRuns(const std::string& faults, void (*prepare)(World& world),
+                          uint64_t (*count)(const Coverage& coverage)) {
+  uint64_t sum = 0;
+  for (uint64_t seed = 1; seed <= 3; ++seed) {
+    SimOptions options = KafkaOptions(seed, faults);
+    options.prepare = prepare;
+    const SimResult result = RunSim(options);
+    EXPECT_EQ(result.finding, "") << "seed " << seed;
+    sum += count(result.coverage);
+  }
+  return sum;
+}
+
+TEST(KafkaSimTest, ANewProducerKeepsItsOrderWhileItsFirstBatchHangs) {
+  const auto duplicates = [](const Coverage& coverage) {
+    return coverage.TimesReached("duplicate-without-offset");
+  };
+  EXPECT_GT(CountInCleanRuns(
+                "pause", [](World& /*world*/) {}, duplicates),
+            0U);
+}
+
+TEST(KafkaSimTest, AnOvertakenBatchIsNotCalledADuplicate) {
+  const auto use_foreign_ids = [](World& world) { world.has_foreign_producers = true; };
+  const auto overtaken = [](const Coverage& coverage) {
+    return coverage.TimesReached("overtaken-batch");
+  };
+  EXPECT_GT(CountInCleanRuns("pause", use_foreign_ids, overtaken), 0U);
+}
+
+TEST(KafkaSimTest, ARestartedNodeShowsNoOutdatedTopics) {
+  const auto judged = [](const Coverage& coverage) { return coverage.TimesJudged("kafka-topics"); };
+  EXPECT_GT(CountInCleanRuns(
+                "crash,cluster-crash,topics", [](World& /*world*/) {}, judged),
+            0U);
+}
+
 TEST(KafkaSimTest, FindsARetryThatIsStoredTwice) {
   EXPECT_TRUE(AnySeedFinds(PlantInKafka<DropProducerId>, "client,crash,pause",
                            "holds kafka-.*, too|kafka-.* before its predecessor"));
