@@ -24,6 +24,7 @@ if(NOT CAIRN_SANITIZE)
   cairn_script_test(house/snapshots COMMAND scripts/linters/check-snapshots LABELS house TIMEOUT 60)
   cairn_script_test(house/snapshots-self-test COMMAND scripts/linters/check-snapshots --self-test LABELS house TIMEOUT 60)
   cairn_script_test(house/planted-faults-fit COMMAND tests/house/planted_faults_test LABELS house TIMEOUT 120)
+  cairn_script_test(house/coverage-gate COMMAND tests/house/coverage_gate_test LABELS house TIMEOUT 120)
   if(CAIRN_WITH_GRPC)
     cairn_script_test(house/lint-clients COMMAND tests/house/lint_clients ${PROJECT_BINARY_DIR} LABELS house slow TIMEOUT 1800)
     cairn_script_test(house/every-check-belongs-to-a-suite

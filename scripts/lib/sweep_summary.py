@@ -12,7 +12,8 @@ ENOUGH_SEEDS = {"checks": 16, "rare": 200}
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--restricted", action="store_true", help="the options of the sweep exclude some checks")
-    restricted = parser.parse_args().restricted
+    parser.add_argument("--require-checks", action="store_true", help="every check must have judged, however few the seeds")
+    options = parser.parse_args()
     runs = []
     for line in sys.stdin:
         run = json.loads(line)
@@ -29,8 +30,12 @@ def main() -> int:
             counts.update(run.get("coverage", {}).get(section, {}))
         print(textwrap.fill(f"{section}: " + " ".join(f"{name}={count}" for name, count in counts.items() if count), 120,
                             subsequent_indent="  ", break_on_hyphens=False))
+        requested = options.require_checks and section == "checks"
+        if requested and not counts:
+            failed = True
+            print("  FAILED, no seed reported its checks")
         if zeros := [name for name, count in counts.items() if count == 0]:
-            required = not restricted and len(runs) >= enough
+            required = requested or (not options.restricted and len(runs) >= enough)
             failed = failed or required
             print(f"  {'FAILED, never reached' if required else 'not reached in this small or restricted sweep'}: {' '.join(zeros)}")
     seconds, commits, reads = (sum(run.get(key, 0) for run in runs) for key in ("simulated_s", "commits", "reads"))
