@@ -11,6 +11,16 @@ from pathlib import Path
 
 from background import Background
 from ctest_cases import run_cases
+from last_passes import (
+    TABLE,
+    TIME_FORMAT,
+    Pass,
+    clean_commit,
+    oldest_first,
+    read_passes,
+    record_pass,
+    tree_equals,
+)
 from stamps import Stamp, tree_state
 from suite_run import SuiteRun
 from suite_table import TIERS, Suite, parse_selection, read_table
@@ -41,12 +51,20 @@ def parse_options(table: list[Suite]) -> argparse.Namespace:
     for tier in TIERS:
         parser.add_argument(f"--{tier}", dest="tiers", action="append_const", const=tier)
     parser.add_argument("--since", dest="changed", type=files_changed_since)
+    parser.add_argument("--stale", action="store_true")
+    parser.add_argument("--minutes", type=positive_number)
     parser.add_argument("--dry-run", action="store_true")
     parser.add_argument("--again", action="store_true")
     parser.add_argument("--fuzz-seconds", type=positive_number)
     parser.add_argument("--sim-seeds", type=positive_number)
     parser.add_argument("suites", nargs="*", type=str.lower)
     options = parser.parse_intermixed_args()
+    if options.minutes and not options.stale:
+        parser.error("--minutes requires --stale")
+    if options.stale and (options.suites or options.tiers or options.changed is not None or options.fuzz_seconds or options.sim_seeds):
+        parser.error("--stale chooses its suites and runs them in full; it accepts only --minutes, --again and --dry-run")
+    if options.stale and not options.dry_run and clean_commit() is None:
+        parser.error("--stale records its passes by commit, so it requires a clean git tree; see git status")
     names = [suite.name for suite in table]
     for name in options.suites:
         if name not in names:
@@ -55,8 +73,24 @@ def parse_options(table: list[Suite]) -> argparse.Namespace:
     return options
 
 
+def stamp_of(name: str, options: argparse.Namespace) -> Stamp:
+    return Stamp(name, tree_state(), options.fuzz_seconds, options.sim_seeds)
+
+
+def stale_names(table: list[Suite], options: argparse.Namespace) -> list[str]:
+    passes = read_passes()
+    names = oldest_first((suite.name for suite in table if suite.tier == "long"), passes)
+    if not options.again:
+        current = {commit for commit in {row.commit for row in passes.values()} if tree_equals(commit)}
+        names = [name for name in names if name not in passes or passes[name].commit not in current]
+    # Otherwise a failing suite would stay the oldest, and use up the time of each resumed run.
+    return sorted(names, key=lambda name: stamp_of(name, options).has_failed())
+
+
 def choose(table: list[Suite], options: argparse.Namespace) -> list[Suite]:
-    if options.changed is None:
+    if options.stale:
+        names = stale_names(table, options)
+    elif options.changed is None:
         names = options.suites or [suite.name for suite in table if suite.tier in (options.tiers or ["quick"])]
     else:
         whole_tiers = set(options.tiers or []) - {"long"}
@@ -96,18 +130,56 @@ def run_steps(suite: Suite, run: SuiteRun, table: list[Suite], again: bool, back
             run.passed += 1
 
 
+def is_resized(suite: Suite) -> bool:
+    """True if --sim-seeds or --fuzz-seconds replaces the amount of work that the table gives the suite."""
+    return any(os.environ[variable] and variable in step for variable in ("SIM_SEEDS", "FUZZ_SECONDS") for step in suite.steps)
+
+
+def record(suite: Suite, run: SuiteRun, commit: str | None) -> str:
+    """Records a pass that began on `commit`, or on a tree that was not clean. Returns a message for the user."""
+    if commit is None:
+        return "not recorded: this is not a clean git tree"
+    if not tree_equals(commit):
+        return "not recorded: the tree changed during the run"
+    if is_resized(suite):
+        return "not recorded: an option changed the suite's size"
+    record_pass(suite.name, Pass(ended=time.strftime(TIME_FORMAT, time.gmtime()), commit=commit, seconds=run.seconds()))
+    return f"recorded in {TABLE}; commit it"
+
+
 def run_suite(suite: Suite, table: list[Suite], options: argparse.Namespace, background: Background) -> SuiteRun:
     run = SuiteRun(suite.name)
     if suite.tier != "long":
         run_steps(suite, run, table, options.again, background)
         return run
-    stamp = Stamp(suite.name, tree_state(), options.fuzz_seconds, options.sim_seeds)
-    if stamp.has_passed() and not options.again and not options.suites:
+    stamp = stamp_of(suite.name, options)
+    must_run = options.again or options.suites or options.stale
+    if stamp.has_passed() and not must_run:
         run.unchanged += 1
-    else:
-        run_steps(suite, run, table, again=True, background=background)
-        stamp.record(not run.failed and not run.skipped)
+        return run
+
+    commit = clean_commit()
+    run_steps(suite, run, table, again=True, background=background)
+    has_passed = not run.failed and not run.skipped
+    stamp.record(has_passed)
+    if has_passed:
+        print(f"   {record(suite, run, commit)}", flush=True)
     return run
+
+
+def fits(suite: Suite, seconds_left: float) -> bool:
+    """Judges by the last pass. A suite without one may start while any time is left, or it would never get one."""
+    last = read_passes().get(suite.name)
+    return (last.seconds if last else 0) < seconds_left
+
+
+def print_oldest_pass(table: list[Suite]) -> None:
+    passes = read_passes()
+    names = oldest_first((suite.name for suite in table if suite.tier == "long"), passes)
+    if missing := [name for name in names if name not in passes]:
+        print(f"{len(missing)} of {len(names)} long suites have no recorded pass (scripts/test --stale)")
+    elif names:
+        print(f"The oldest pass of a long suite is that of {names[0]}, at {passes[names[0]].ended} (scripts/test --stale)")
 
 
 def print_left_out(table: list[Suite], chosen: list[Suite]) -> None:
@@ -120,8 +192,12 @@ def run_suites(chosen: list[Suite], table: list[Suite], options: argparse.Namesp
     """Returns each run, and whether a skip in it is a failure."""
     runs = []
     background = Background()
+    deadline = time.monotonic() + 60 * int(options.minutes) if options.minutes else None
     try:
         for number, suite in enumerate(chosen, 1):
+            if deadline is not None and not fits(suite, deadline - time.monotonic()):
+                print(f"== {suite.name} ({number} of {len(chosen)}) does not fit in the remaining time", flush=True)
+                continue
             print(f"== {suite.name} ({number} of {len(chosen)})", flush=True)
             run = run_suite(suite, table, options, background)
             run.stop_clock()
@@ -162,7 +238,8 @@ def main() -> int:
         summary += [f"    skipped: {what}" for what in run.skipped]
         summary += [f"    slow: {name}, {seconds:.0f} s" for seconds, name in sorted(run.times, reverse=True) if seconds > SLOW_SECONDS]
     print("", *summary, f"{'total':20} {time.monotonic() - began:5.0f} s", "", sep="\n")
-    if not options.suites:
+    print_oldest_pass(table)
+    if not options.suites and not options.stale:
         print_left_out(table, chosen)
     print(f"{passed} passed, {failed} failed")
     return 1 if failed else 0

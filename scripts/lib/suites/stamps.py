@@ -5,6 +5,8 @@ import uuid
 from collections.abc import Iterable
 from pathlib import Path
 
+from last_passes import TABLE
+
 PACKAGES = Path("/var/lib/dpkg/status")
 
 
@@ -27,7 +29,8 @@ def program_state(program: Path) -> str:
 @functools.cache
 def tree_state() -> str:
     tops = [top for top in Path().iterdir() if top.name not in ("build", ".git", "compile_commands.json")]
-    return digest(path for top in tops for path in (top, *top.rglob("*")) if "__pycache__" not in path.parts)
+    paths = (path for top in tops for path in (top, *top.rglob("*")))
+    return digest(path for path in paths if "__pycache__" not in path.parts and path != TABLE)
 
 
 class Stamp:
@@ -38,6 +41,9 @@ class Stamp:
     def has_passed(self) -> bool:
         return self.path.exists() and self.path.read_text() == self.state
 
+    def has_failed(self) -> bool:
+        return self.path.exists() and self.path.read_text() == f"failed {self.state}"
+
     def record(self, passed: bool) -> None:
         self.path.parent.mkdir(parents=True, exist_ok=True)
-        self.path.write_text(self.state if passed else "")
+        self.path.write_text(self.state if passed else f"failed {self.state}")

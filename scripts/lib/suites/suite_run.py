@@ -8,6 +8,8 @@ from pathlib import Path
 PROGRESS_SECONDS = 30
 SHOWN_LINES = 80  # of the output of a failure
 SKIP_STATUS = 77
+# GoogleTest, unittest and Node's test runner exit with 0 after a skip.
+SKIP_REPORT = re.compile(r"\[  SKIPPED \]|^OK \(.*skipped=|^# skipped [1-9]", re.MULTILINE)
 
 
 class SuiteRun:
@@ -65,7 +67,7 @@ class SuiteRun:
         status, output = self.execute(["bash", "-euo", "pipefail", "-c", command])
         if status not in (0, SKIP_STATUS):
             self.fail(command, output)
-        elif status == SKIP_STATUS or "[  SKIPPED ]" in output:  # GoogleTest exits with 0 after a skip
+        elif status == SKIP_STATUS or SKIP_REPORT.search(output):
             self.skip(command, output)
         else:
             self.passed += 1

@@ -64,6 +64,9 @@ def read_table(path: Path) -> list[Suite]:
             if len(row) < 4 or row[1] not in TIERS or any(suite.name == row[0] for suite in suites):
                 raise SystemExit(f"{path}: expected a unique name, a tier, requirements and a command: {line}")
             suites.append(Suite(row[0], row[1], [] if row[2] == "-" else row[2].split(","), [row[3]]))
+    for suite in suites:
+        if suite.tier == "long" and any(step.endswith(" &") for step in suite.steps):
+            raise SystemExit(f"{path}: the recorded result of the long suite {suite.name} would not include its background step")
     return suites
 
 
