@@ -90,6 +90,8 @@ endif()
 if(CAIRN_SANITIZE)
   add_compile_options(-fsanitize=${CAIRN_SANITIZE} -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${CAIRN_SANITIZE})
+  # An index beyond size() but within capacity(), or an empty optional, is invisible to the sanitizers.
+  add_compile_definitions(_GLIBCXX_ASSERTIONS)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # The sanitizers' code gives false alarms, here on moved variants (see -fsanitize in GCC's manual).
     add_compile_options(-Wno-maybe-uninitialized)

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_format.h"
+#include "base/debug_check.h"
 #include "base/json.h"
 #include "base/strings.h"
 #include "broker/internal_topic.h"
@@ -301,7 +302,10 @@ SimOptions ChooseBySeed(SimOptions options) {
   return options;
 }
 
-SimResult RunSim(const SimOptions& options) { return Run(options).Go(); }
+SimResult RunSim(const SimOptions& options) {
+  base::SetDebugChecks(true);
+  return Run(options).Go();
+}
 
 std::string ReplayCommand(const SimOptions& options) {
   const std::string program = options.rest_ms == SimOptions().rest_ms

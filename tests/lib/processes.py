@@ -13,7 +13,7 @@ from typing import TypeVar
 
 Result = TypeVar("Result")
 LIMIT_S = 120  # for each wait
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("CAIRN_")}
+ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("CAIRN_") or name == "CAIRN_DEBUG_CHECKS"}
 
 
 def wait_until(condition: Callable[[], Result], what: str, limit_s: float = LIMIT_S) -> Result:

@@ -217,6 +217,7 @@ def main() -> int:
     os.environ.setdefault("MAVEN_OPTS", "-XX:TieredStopAtLevel=1")  # Maven ends before the optimising JIT compiler pays off
     os.environ.update(
         AWS_EC2_METADATA_DISABLED="true",  # no test may use the role of the machine that runs it
+        CAIRN_DEBUG_CHECKS="1",
         ASAN_OPTIONS="detect_stack_use_after_return=1",
         UBSAN_OPTIONS="print_stacktrace=1",
         TSAN_OPTIONS=f"second_deadlock_stack=1 suppressions='{Path.cwd()}/scripts/tsan-suppressions'",
