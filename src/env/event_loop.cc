@@ -18,6 +18,7 @@
 #include "env/asio_datagram.h"
 #include "env/asio_network.h"
 #include "env/loop_turn.h"
+#include "env/ownership.h"
 #include "env/posix.h"
 #include "env/timer_queue.h"
 
@@ -154,6 +155,7 @@ class EventLoop::Impl {
   }
 
   void Run() {
+    const TaskMark mark;
     home = this;
     io_.run();
     const std::lock_guard turn(turn_);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "env/ownership.h"
 #include "env/posix.h"
 
 namespace cairn::env {
@@ -48,6 +49,7 @@ void TaskThread::Cancel(TimerId timer) {
 }
 
 void TaskThread::Run(const std::string& name) {
+  const TaskMark mark(*this);
   ::pthread_setname_np(::pthread_self(), name.substr(0, 15).c_str());
   while (Task task = Next()) task();
 }

@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "env/ownership.h"
+
 namespace cairn::env {
 
 WorkerPool::WorkerPool(const std::string& thread_name, size_t threads, size_t max_queued)
@@ -37,6 +39,7 @@ bool WorkerPool::Submit(Job job) {
 }
 
 void WorkerPool::Run() {
+  const TaskMark mark;
   while (true) {
     Job job;
     {

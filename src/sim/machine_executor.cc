@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "env/ownership.h"
 
 namespace cairn::sim {
 
@@ -50,6 +51,7 @@ bool MachineExecutor::RunFirst(State& state) {
   Task task = std::move(state.tasks.front());
   state.tasks.pop_front();
   state.running = true;
+  const env::TaskMark mark;
   const State* const outer = std::exchange(current_, &state);
   task();
   current_ = outer;
