@@ -8,6 +8,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
+#include "env/ownership.h"
 #include "log/journal.h"
 
 namespace cairn::log {
@@ -92,6 +93,7 @@ absl::Status Log::CheckWritable() {
 }
 
 void Log::SetLimits(uint64_t segment_bytes, int64_t segment_ms) {
+  const env::ExclusiveUse writer(this);
   options_.segment_bytes = std::clamp(segment_bytes, kMinSegmentBytes, kMaxSegmentBytes);
   options_.segment_ms = segment_ms;
 }
@@ -112,6 +114,7 @@ bool Log::NeedsRoll(uint64_t more_bytes) const {
 }
 
 WriteCost Log::CostOf(std::span<const Entry> entries) const {
+  const env::ExclusiveUse writer(this);
   if (failed_) return WriteCost::kAppend;
   uint64_t size = active_->size_bytes();
   for (const Entry& entry : entries) size += entry.size_bytes();
@@ -129,6 +132,7 @@ WriteCost Log::CostOf(std::span<const Entry> entries) const {
 }
 
 absl::Status Log::RollIfDue() {
+  const env::ExclusiveUse writer(this);
   CAIRN_RETURN_IF_ERROR(CheckWritable());
   return NeedsRoll(0) ? Roll() : absl::OkStatus();
 }
@@ -215,10 +219,12 @@ absl::Status Log::Rollback(Index from) {
 }
 
 absl::Status Log::PrepareToWrite() {
+  const env::ExclusiveUse writer(this);
   return failed_ || active_->damaged_tail() ? absl::OkStatus() : active_->Reopen();
 }
 
 absl::Status Log::Write(std::span<const Entry> entries, Rolls rolls) {
+  const env::ExclusiveUse writer(this);
   CAIRN_RETURN_IF_ERROR(CheckWritable());
   if (entries.empty()) return absl::OkStatus();
   Index index = end_index();
@@ -249,6 +255,7 @@ absl::Status Log::Write(std::span<const Entry> entries, Rolls rolls) {
 }
 
 absl::Status Log::Sync() {
+  const env::ExclusiveUse writer(this);
   CAIRN_RETURN_IF_ERROR(CheckWritable());
   return FailUnlessOk(active_->Sync());
 }
@@ -278,6 +285,7 @@ absl::Status Log::RemoveVictims() {
 }
 
 absl::Status Log::TruncateSuffix(Index from) {
+  const env::ExclusiveUse writer(this);
   CAIRN_RETURN_IF_ERROR(CheckWritable());
   if (from < first_index()) {
     return absl::OutOfRangeError(base::StrCat("cannot truncate at index ", from.value(),
@@ -313,6 +321,7 @@ absl::Status Log::CutFiles(Index from) {
 }
 
 absl::Status Log::DeletePrefix(Offset offset) {
+  const env::ExclusiveUse writer(this);
   CAIRN_RETURN_IF_ERROR(CheckWritable());
   if (offset <= start_.offset) return RemoveVictims();
   if (offset > end_offset()) {
@@ -349,6 +358,7 @@ absl::Status Log::DeletePrefix(Offset offset) {
 }
 
 absl::Status Log::ApplyRetention(const RetentionPolicy& policy, Offset limit) {
+  const env::ExclusiveUse writer(this);
   CAIRN_RETURN_IF_ERROR(CheckWritable());
   if (active_->size_bytes() > kStoreHeaderBytes && (NeedsRoll(0) || OutgrowsRetention(policy))) {
     CAIRN_RETURN_IF_ERROR(Roll());
@@ -385,6 +395,7 @@ Offset Log::RetentionStart(const RetentionPolicy& policy, Offset limit) const {
 }
 
 absl::Status Log::Reset(LogStart start) {
+  const env::ExclusiveUse writer(this);
   CAIRN_RETURN_IF_ERROR(CheckWritable());
   CAIRN_RETURN_IF_ERROR(FailUnlessOk(BeginGeneration(start)));
   Publish({active_});
@@ -413,6 +424,7 @@ absl::Status Log::BeginGeneration(LogStart start) {
 }
 
 absl::Status Log::Close() {
+  const env::ExclusiveUse writer(this);
   CAIRN_RETURN_IF_ERROR(CheckWritable());
   if (closed_) return absl::OkStatus();
   for (const auto& segment : segments()) {

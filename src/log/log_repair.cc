@@ -5,6 +5,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
+#include "env/ownership.h"
 #include "log/log.h"
 
 namespace cairn::log {
@@ -40,6 +41,7 @@ void Log::ForgetOldDamages() {
 }
 
 absl::StatusOr<std::optional<RepairTarget>> Log::PrepareRepair() {
+  const env::ExclusiveUse writer(this);
   CAIRN_RETURN_IF_ERROR(CheckWritable());
   const std::vector<Damage> known = damages();
   if (known.empty()) return std::nullopt;
@@ -101,6 +103,7 @@ absl::Status Log::MoveIn(const std::string& from, const Segment& made) {
 }
 
 absl::Status Log::AdoptRepair(const SegmentRepair& repair) {
+  const env::ExclusiveUse writer(this);
   CAIRN_RETURN_IF_ERROR(CheckWritable());
   const RepairTarget& target = repair.target();
   Segments list = segments();
@@ -172,6 +175,7 @@ absl::StatusOr<std::shared_ptr<Segment>> Log::MoveInCleaned(const CleanedFile& c
 }
 
 absl::Status Log::AdoptCleaned(const CleanedFile& cleaned) {
+  const env::ExclusiveUse writer(this);
   CAIRN_RETURN_IF_ERROR(CheckWritable());
   Segments list = segments();
   const auto first = std::find(list.begin(), list.end(), cleaned.sources.front());
@@ -193,6 +197,7 @@ absl::Status Log::AdoptCleaned(const CleanedFile& cleaned) {
 }
 
 absl::Status Log::SealBefore(Offset offset) {
+  const env::ExclusiveUse writer(this);
   CAIRN_RETURN_IF_ERROR(CheckWritable());
   const bool holds =
       active_->base_offset() < offset && active_->end_offset() > active_->base_offset();
@@ -200,6 +205,7 @@ absl::Status Log::SealBefore(Offset offset) {
 }
 
 void Log::ForgetCached(Offset offset) {
+  const env::ExclusiveUse writer(this);
   if (options_.tail_cache != nullptr) options_.tail_cache->ForgetBefore(cache_id_, offset);
 }
 

@@ -1,10 +1,12 @@
 #include "log/log_syncer.h"
 
 #include <algorithm>
+#include <forward_list>
 #include <numeric>
 #include <string>
 #include <utility>
 
+#include "env/ownership.h"
 #include "log/journal.h"
 
 namespace cairn::log {
@@ -29,6 +31,14 @@ constexpr size_t kOverduePart = 16;
 // The last logs of a pass have this part of its bytes for their checkpoints.
 constexpr uint64_t kSparePart = 8;
 
+// A log that the housekeeper holds must not be in a round, nor the reverse.
+std::forward_list<env::ExclusiveUse> UseAsWriter(LogSyncer::Logs logs) {
+  std::forward_list<env::ExclusiveUse> uses;
+  if (!base::DebugChecksEnabled()) return uses;
+  for (const auto& log : logs) uses.emplace_front(log.get());
+  return uses;
+}
+
 }  // namespace
 
 LogSyncer::LogSyncer(env::FileSystem& fs, const env::Clock& clock, Options options)
@@ -39,6 +49,7 @@ LogSyncer::~LogSyncer() = default;
 // ---- rounds ----
 
 LogSyncer::Round LogSyncer::Sync(Logs logs) {
+  const auto writer = UseAsWriter(logs);
   synced_since_tick_ = true;
   if (ring_ == nullptr) RenewRing();
   const int64_t now_ms = NowMs();
@@ -210,6 +221,7 @@ LogSyncer::LogList LogSyncer::MakeOldestDue(size_t count) {
 }
 
 std::vector<absl::Status> LogSyncer::Checkpoint(env::FileSystem& fs, Logs logs) {
+  const auto writer = UseAsWriter(logs);
   std::vector<size_t> healthy;
   for (size_t i = 0; i < logs.size(); ++i) {
     if (std::exchange(logs[i]->awaits_checkpoint_, false) && !logs[i]->failed())
