@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/debug_check.h"
 #include "groups/limits.h"
 #include "groups/uniform_assignor.h"
 #include "kafka/assignor.h"
@@ -290,6 +291,7 @@ void ConsumerGroup::Retarget() {
   topics_version_ = catalog_.version();
   assignor_ = ChooseAssignor();
   std::vector<Places> targets = assignor_ == kByRange ? ShareByRange() : ShareUniformly();
+  CAIRN_DCHECK(targets.size() == members_.size(), "each member gets one target");
   auto target = targets.begin();
   bool differs = epoch_ == 0;
   for (auto& [id, member] : members_) {
@@ -359,6 +361,7 @@ void ConsumerGroup::Hold(Member& member, Places assigned, Places revoking) {
   member.revoking = std::move(revoking);
   for (const Places* has : {&member.assigned, &member.revoking}) {
     for (const Place& place : *has) {
+      CAIRN_DCHECK(!holders_.contains(place), "a partition is assigned only after its release");
       holders_[place] = member.stored.id;
       const auto since = epochs.find(place);
       member.assignment_epochs[place] = since == epochs.end() ? epoch_ : since->second;
@@ -383,6 +386,8 @@ void ConsumerGroup::Reconcile(Member& member, const std::optional<Places>& owned
   });
   if (has != member.assigned || !member.revoking.empty()) Hold(member, std::move(has), {});
   if (member.stored.epoch == epoch_) return;
+  CAIRN_DCHECK(member.stored.epoch < epoch_, "a member's epoch only rises");
+  CAIRN_DCHECK(member.revoking.empty(), "a member enters an epoch after its revocations");
   member.stored.previous_epoch = member.stored.epoch;
   member.stored.epoch = epoch_;
   Change(member);
@@ -403,6 +408,7 @@ void ConsumerGroup::Renew(Member& member, int64_t now_ns) {
 
 void ConsumerGroup::Remove(const std::string& id) {
   const auto known = members_.find(id);
+  CAIRN_DCHECK(known != members_.end(), "only a member is removed");
   Member& member = known->second;
   Hold(member, {}, {});
   if (!member.stored.instance.empty()) ids_.erase(member.stored.instance);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/debug_check.h"
+#include "env/ownership.h"
 #include "groups/share/queue_report.h"
 
 namespace cairn::groups {
@@ -45,6 +47,7 @@ Coordinator::Coordinator(const Dependencies& dependencies, const CoordinatorOpti
 // ---- the beginning and the end ----
 
 void Coordinator::Start() {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   scope_.Every(kLoadNs, [this] {
     for (Task& task : std::exchange(waiting_, {})) task(nullptr, ErrorCode::kCoordinatorLoading);
     return state_ == State::kLoading;
@@ -54,6 +57,8 @@ void Coordinator::Start() {
 }
 
 void Coordinator::BecomeReady() {
+  CAIRN_DCHECK_ON(dependencies_.executor);
+  CAIRN_DCHECK(state_ == State::kLoading, "the log is read once, and not after the end");
   if (const absl::Status loaded = table_.EndLoading(); !loaded.ok()) return OnLost(loaded);
   state_ = State::kReady;
   if (cluster::SharedPools* const pools = dependencies_.pools) {
@@ -68,6 +73,7 @@ void Coordinator::BecomeReady() {
 }
 
 void Coordinator::WhenReady(Task task) {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   if (state_ == State::kReady) return task(this, ErrorCode::kNone);
   if (state_ == State::kEnded) return task(nullptr, ErrorCode::kNotCoordinator);
   waiting_.push_back(std::move(task));
@@ -81,6 +87,7 @@ void Coordinator::OnLost(const absl::Status& why) {
 }
 
 void Coordinator::End(ErrorCode error) {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   if (std::exchange(state_, State::kEnded) == State::kEnded) return;
   ended_with_ = error;
   scope_.Stop();
@@ -184,6 +191,7 @@ void Coordinator::CommitPending(const MemberRef& who, PendingOffsetsRecord recor
 
 void Coordinator::EndTransaction(TransactionEndRecord record, const base::PoolUser& user,
                                  Done done) {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   if (table_.HasEnded(record.group, record.producer, record.number)) return done(ErrorCode::kNone);
   if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
   record.time_ms = dependencies_.clock.WallMs();
@@ -203,13 +211,18 @@ void Coordinator::RememberMarker(const TransactionEndRecord& record) {
   const auto [known, is_new] = unstored_markers_.try_emplace(record.producer, record.number);
   known->second = std::max(known->second, record.number);
   if (is_new) unstored_order_.push_back(record.producer);
+  CAIRN_DCHECK(unstored_order_.size() == unstored_markers_.size(), "each producer is listed once");
   if (unstored_order_.size() <= kMaxUnstoredMarkers) return;
   unstored_markers_.erase(unstored_order_.front());
   unstored_order_.pop_front();
 }
 
 void Coordinator::ReadOffsets(const std::string& group, Read read) {
+  CAIRN_DCHECK_ON(dependencies_.executor);
+  CAIRN_DCHECK(state_ != State::kLoading, "requests wait until the log is read");
   log_.Confirm([this, group, read = std::move(read)](bool confirmed) mutable {
+    CAIRN_DCHECK(confirmed || ended_with_ != ErrorCode::kNone,
+                 "a failed barrier ends the coordinator");
     if (!confirmed) return read(nullptr, ended_with_);
     read(table_.Find(group), ErrorCode::kNone);
   });
@@ -301,6 +314,7 @@ std::optional<Coordinator::Expiry> Coordinator::FindExpiry(const std::string& gr
 
 // With outdated metadata, the offsets of a new topic would look like those of a deleted one.
 void Coordinator::Expire() {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   std::vector<Expiry> chosen;
   for (const auto& [id, entry] : table_.entries()) {
     if (auto expiry = FindExpiry(id)) chosen.push_back(*std::move(expiry));
@@ -360,8 +374,12 @@ void Coordinator::WriteFor(const std::string& group, const base::PoolUser& sende
 }
 
 void Coordinator::Write(std::vector<std::string> records, Done done) {
+  CAIRN_DCHECK_ON(dependencies_.executor);
+  CAIRN_DCHECK(state_ != State::kLoading, "requests wait until the log is read");
   if (ended()) return done(ended_with_);
   log_.Write(std::move(records), [this, done = std::move(done)](bool written) mutable {
+    CAIRN_DCHECK(written || ended_with_ != ErrorCode::kNone,
+                 "only a committed record is acknowledged");
     done(written ? ErrorCode::kNone : ended_with_);
   });
 }

@@ -2,7 +2,9 @@
 #include <memory>
 #include <utility>
 
+#include "base/debug_check.h"
 #include "base/strings.h"
+#include "env/ownership.h"
 #include "groups/coordinator.h"
 
 namespace cairn::groups {
@@ -71,6 +73,7 @@ std::shared_ptr<Coordinator::Live> Coordinator::Open(const std::string& group, G
 }
 
 std::shared_ptr<Coordinator::Live> Coordinator::Install(std::unique_ptr<AnyGroup> group) {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   std::shared_ptr<Live>& live = live_[group->id()];
   Live next{.group = std::move(group)};
   if (live != nullptr) {
@@ -110,12 +113,14 @@ ConsumerGroup* Coordinator::ConsumersOf(const std::shared_ptr<Live>& live) {
 }
 
 std::shared_ptr<Coordinator::Live> Coordinator::FindLive(const std::string& group) const {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   const auto live = live_.find(group);
   return live == live_.end() ? nullptr : live->second;
 }
 
 // A group's next look comes later with each sign of life: its timer finds that out when it ends.
 void Coordinator::Schedule(const std::shared_ptr<Live>& live) {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   const int64_t next_ns = live->group->next_poll_ns();
   if (next_ns >= live->timer_ns) return;
   dependencies_.executor.Cancel(live->timer);
@@ -262,6 +267,7 @@ void Coordinator::Keep(const ConsumerGroup& group, const std::vector<AnyRecord>&
 // The members are stored with the first answer of the new group. Until then the log has the classic
 // group, which is still true.
 ErrorCode Coordinator::Upgrade(AnyGroup& classic) {
+  CAIRN_DCHECK(classic.kind() == GroupKind::kClassic, "only a classic group is upgraded");
   const GroupRecord group = classic.Record(0);
   const auto members = ConsumerGroup::Upgrade(group, dependencies_.topics);
   if (!members || !dependencies_.may_mix_protocols()) return ErrorCode::kInconsistentProtocol;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/debug_check.h"
 #include "base/strings.h"
 #include "base/uuid.h"
 
@@ -153,6 +154,7 @@ void Group::JoinNew(JoinRequest request, int64_t now_ns, JoinDone done) {
 }
 
 void Group::Add(const std::string& id, JoinRequest request, int64_t now_ns, JoinDone done) {
+  CAIRN_DCHECK(!members_.contains(id), "a member id is given out once");
   if (members_.empty()) protocol_type_ = request.protocol_type;
   Member& member = members_[id];
   member.stored = {.id = id,
@@ -192,6 +194,7 @@ void Group::JoinAgain(Member& member, JoinRequest request, int64_t now_ns, JoinD
 // A static member has restarted, and takes the place of its old member id.
 void Group::Replace(const std::string& old_id, JoinRequest request, int64_t now_ns, JoinDone done) {
   auto node = members_.extract(old_id);
+  CAIRN_DCHECK(!node.empty(), "an instance id names a member");
   Member& member = node.mapped();
   if (member.join)
     std::exchange(member.join, nullptr)({.error = ErrorCode::kFencedInstance, .member = old_id});
@@ -272,6 +275,8 @@ void Group::TryToComplete(int64_t now_ns) {
 }
 
 void Group::Complete(int64_t now_ns) {
+  CAIRN_DCHECK(state_ == GroupState::kPreparing, "only a rebalance begins a generation");
+  CAIRN_DCHECK(order_.size() == members_.size(), "each member has one place in the order");
   std::vector<std::string> absent;
   for (const auto& [id, member] : members_) {
     if (!member.join && member.stored.instance.empty()) absent.push_back(id);
@@ -353,6 +358,7 @@ void Group::Sync(const SyncRequest& request, int64_t now_ns, SyncDone done) {
 }
 
 void Group::Decide(const SyncRequest& request) {
+  CAIRN_DCHECK(state_ == GroupState::kCompleting, "a stable generation keeps its assignment");
   size_t bytes = 0;
   for (auto& [id, member] : members_) member.stored.assignment.clear();
   for (const auto& [id, assignment] : request.assignments) {
@@ -425,6 +431,7 @@ ErrorCode Group::Leave(const MemberRef& who, int64_t now_ns) {
 
 void Group::Remove(const std::string& id) {
   const auto node = members_.extract(id);
+  CAIRN_DCHECK(!node.empty(), "only a member is removed");
   std::erase(order_, id);
   const Member& member = node.mapped();
   if (!member.stored.instance.empty()) ids_.erase(member.stored.instance);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/debug_check.h"
 #include "cluster/plan/share_settings.h"
 
 namespace cairn::groups {
@@ -45,6 +46,8 @@ void RetryJobs(const DeliveryContext& context, int64_t delay_ms, JobRange& range
 }
 
 void LockJobs(const DeliveryContext& context, DeliveryState::Fetch& fetch, JobRange& range) {
+  CAIRN_DCHECK(range.deliveries < context.rules.delivery_limit,
+               "no job is delivered beyond the limit");
   range.state = JobState::kAcquired;
   ++range.deliveries;
   range.until_ms = context.now_ms + context.rules.lock_ms;
@@ -457,11 +460,13 @@ void DeliveryState::AddToIndexes(const JobRange& range) {
 void DeliveryState::RemoveFromIndexes(const JobRange& range) {
   if (range.error != nullptr) error_bytes_ -= kErrorFramingBytes + range.error->size();
   counts_[static_cast<size_t>(range.state)] -= range.size();
+  CAIRN_DCHECK(count(range.state) >= 0, "each job is counted in its state");
   if (range.state == JobState::kAvailable) return void(available_.erase(range.first));
   if (range.state == JobState::kFailed) return void(failed_.erase(range.first));
   timers_.erase({range.until_ms, range.first});
   if (range.state != JobState::kAcquired) return;
   const auto held = holders_.find(*range.holder);
+  CAIRN_DCHECK(held != holders_.end(), "each locked job has a holder");
   held->second -= range.size();
   if (held->second > 0) return;
   holder_name_bytes_ -= range.holder->worker.size();

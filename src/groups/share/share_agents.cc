@@ -5,6 +5,7 @@
 #include <future>
 #include <utility>
 
+#include "env/ownership.h"
 #include "groups/coordinators.h"
 #include "groups/share/share_agent.h"
 
@@ -56,6 +57,7 @@ void ShareAgents::EndReads() {
 }
 
 ShareAgent& ShareAgents::AgentOf(const std::string& group) {
+  CAIRN_DCHECK_ON(scope_.executor());
   if (run_ == 0) {
     // Tickets count from this random number, so those of different nodes do not meet.
     uint64_t bits = 0;
