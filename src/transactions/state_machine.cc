@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "base/debug_check.h"
+
 namespace cairn::transactions {
 namespace {
 
@@ -76,6 +78,7 @@ class Transition {
     }
     if (state_.phase == Phase::kOpen)
       return {.record = std::move(more), .answer = AnswerOf(state_)};
+    CAIRN_DCHECK(state_.phase == Phase::kIdle, "a transaction begins after the previous one");
     Transaction next = state_;
     next.phase = Phase::kOpen;
     ++next.number;
@@ -148,6 +151,7 @@ class Transition {
   }
 
   Transaction Ended(Ending ending, bool bumps_epoch) const {
+    CAIRN_DCHECK(state_.phase == Phase::kOpen, "a transaction is decided once");
     Transaction next = bumps_epoch ? Bumped() : state_;
     if (!bumps_epoch) {
       next.marked = state_.producer;

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/debug_check.h"
+#include "env/ownership.h"
+
 namespace cairn::transactions {
 namespace {
 
@@ -46,6 +49,7 @@ TransactionCoordinator::TransactionCoordinator(const Dependencies& dependencies,
 // ---- start and end ----
 
 void TransactionCoordinator::Start() {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   scope_.Every(kLoadingNs, [this] {
     for (Task& task : std::exchange(waiting_, {})) task(nullptr, ErrorCode::kCoordinatorLoading);
     return !ready_;
@@ -54,6 +58,7 @@ void TransactionCoordinator::Start() {
 }
 
 void TransactionCoordinator::BecomeReady() {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   ready_ = true;
   ready_ns_ = now_ns();
   listed_pools_ = {dependencies_.pools.Add("transactional_ids", table_.id_pool()),
@@ -76,12 +81,14 @@ void TransactionCoordinator::BecomeReady() {
 }
 
 void TransactionCoordinator::WhenReady(Task task) {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   if (ended()) return task(nullptr, ErrorCode::kNotCoordinator);
   if (ready_) return task(this, ErrorCode::kNone);
   waiting_.push_back(std::move(task));
 }
 
 void TransactionCoordinator::End() {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   if (ended()) return;
   scope_.Stop();
   listed_pools_.clear();
@@ -107,6 +114,8 @@ TransactionCoordinator::Slot& TransactionCoordinator::SlotOf(const std::string& 
 }
 
 void TransactionCoordinator::Handle(Request request, Done done) {
+  CAIRN_DCHECK_ON(dependencies_.executor);
+  CAIRN_DCHECK(ready_, "requests wait until the log is read");
   if (request.id.empty() || request.id.size() > kMaxIdBytes ||
       request.operation < Operation::kInit || request.operation > Operation::kFence) {
     return done({.error = ErrorCode::kInvalidRequest});
@@ -134,6 +143,7 @@ void TransactionCoordinator::Enqueue(Request request, Done done) {
 }
 
 void TransactionCoordinator::Advance(const std::string& id) {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   const auto found = slots_.find(id);
   if (found == slots_.end()) return;
   Slot& slot = found->second;
@@ -177,6 +187,8 @@ void TransactionCoordinator::Begin(Slot& slot) {
       request.operation == Operation::kVerify ||
       (request.operation == Operation::kAdd && request.origin.connection == 0);
   if (!step.record && (step.then == Step::Then::kRetryWhenIdle || (gives_number && accepted))) {
+    CAIRN_DCHECK(step.answer.error == ErrorCode::kNone || step.then != Step::Then::kAnswer,
+                 "only a confirmed leader rejects a request");
     return Finish(slot, step);
   }
   slot.busy = true;
@@ -279,11 +291,15 @@ bool TransactionCoordinator::AdmitConnection(Slot& slot, const Request& request)
 }
 
 void TransactionCoordinator::Finish(Slot& slot, const Step& step) {
+  CAIRN_DCHECK(!slot.busy && !slot.queue.empty(), "the requests of one id run one at a time");
   Waiting waiting = std::move(slot.queue.front());
   slot.queue.pop_front();
   const Request& request = waiting.request;
   const Transaction* const state = table_.Find(request.id);
   if (const auto* stored = step.record ? std::get_if<Transaction>(&*step.record) : nullptr) {
+    CAIRN_DCHECK(
+        state != nullptr && state->number == stored->number && state->producer == stored->producer,
+        "a step is committed before it is answered");
     slot.completed_ns.reset();
     if (stored->producer.id == slot.spare_producer_id) slot.spare_producer_id = -1;
     // No request of a new epoch can be late.
@@ -317,6 +333,7 @@ void TransactionCoordinator::Finish(Slot& slot, const Step& step) {
 }
 
 void TransactionCoordinator::List(ListRequest request, absl::AnyInvocable<void(ListAnswer)> done) {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   log_.Confirm([this, request = std::move(request), done = std::move(done)](bool leads) mutable {
     if (!leads) return done({.error = ErrorCode::kNotCoordinator});
     ListAnswer answer;
@@ -344,6 +361,7 @@ void TransactionCoordinator::SetUnfinished(Slot& slot, bool unfinished) {
 
 void TransactionCoordinator::Follow(Slot& slot, const Transaction& state) {
   if (state.phase == Phase::kIdle) return;
+  CAIRN_DCHECK(slot.missing_markers == 0, "the markers of the previous transaction are written");
   watched_.insert(state.id);
   SetUnfinished(slot, true);
   if (state.phase == Phase::kOpen) {
@@ -367,6 +385,7 @@ void TransactionCoordinator::WriteMarker(const std::string& id, const Target& ta
   dependencies_.peers.WriteMarker(
       target, marker, scope_.Bind([this, id, target, marker, backoff](bool written) mutable {
         if (written) {
+          CAIRN_DCHECK(slots_.at(id).missing_markers > 0, "each marker is counted once");
           if (--slots_.at(id).missing_markers == 0) Complete(id);
           return;
         }
@@ -378,6 +397,8 @@ void TransactionCoordinator::WriteMarker(const std::string& id, const Target& ta
 }
 
 void TransactionCoordinator::Complete(const std::string& id) {
+  CAIRN_DCHECK(table_.Find(id) != nullptr && table_.Find(id)->phase == Phase::kEnding,
+               "markers follow a committed decision");
   table_.Complete(id);
   Slot& slot = slots_.at(id);
   slot.completed_ns = now_ns();
@@ -395,6 +416,7 @@ void TransactionCoordinator::Complete(const std::string& id) {
 }
 
 void TransactionCoordinator::Tick() {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   const int64_t now = now_ns();
   std::vector<Request> due;
   for (auto id = watched_.begin(); id != watched_.end();) {
