@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "api/status_codec.h"
+#include "base/debug_check.h"
 #include "base/error_info.h"
 #include "rpc/consume_call.h"
 #include "rpc/consume_start.h"
@@ -114,6 +115,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
   // The first fetch only finds the start of the stream. A fetch with entries left from the previous
   // one does the same, only to get onto a reader thread.
   broker::Reading Fetch() {
+    CAIRN_DCHECK(partition_ != nullptr, "only a permitted caller reads");
     auto done = [self = shared_from_this()](absl::StatusOr<broker::FetchResult> fetched) {
       self->OnFetched(std::move(fetched));
     };
@@ -149,6 +151,8 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
     for (const Message& response : built) bytes += SizeOf(response);
     auto memory = gate_.Settle(bytes, built.empty() ? 0 : builder_->TakeMemoryBytes(bytes));
     Advance([&]() CAIRN_REQUIRES(mutex_) {
+      CAIRN_DCHECK(fetching_, "a fetch is answered once");
+      CAIRN_DCHECK(ready_.empty(), "a stream holds the bytes of two fetches at most");
       fetching_ = false;
       for (Message& response : built) ready_.push_back({std::move(response), {}});
       if (!built.empty()) ready_.back().memory = std::move(memory);
@@ -237,6 +241,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
   }
 
   void FinishWith(absl::Status status, ConsumeWork& work) CAIRN_REQUIRES(mutex_) {
+    CAIRN_DCHECK(!finished_ && !writing_, "a stream ends once, after its last write");
     finished_ = true;
     ready_.clear();
     final_status_ = status;

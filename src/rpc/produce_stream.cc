@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "api/status_codec.h"
+#include "base/debug_check.h"
 #include "base/error_info.h"
 #include "base/trace_context.h"
 #include "broker/topic.h"
@@ -115,6 +116,7 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
       base::MutexLock lock(mutex_);
       accepted = !draining_ && !finished_ && !failed_;  // otherwise it is never answered
       if (accepted) {
+        CAIRN_DCHECK(reading_ && slots_.size() < kMaxInFlightRequests, "a full stream is not read");
         sequence = next_sequence_++;
         bytes_in_flight_ += slot.bytes;
         if (!input.ok() && !slot.error_in_band) failed_ = true;
@@ -122,6 +124,7 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
       }
     }
     if (accepted && input.ok()) {
+      CAIRN_DCHECK(partition_ != nullptr, "a caller without permission has no partition");
       input->batch.sender = sender_;
       partition_->Produce(std::move(input->batch), input->expected_offset,
                           [self = shared_from_this(), partition = partition_,
@@ -215,7 +218,10 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
 
   void SetAnswer(uint64_t sequence, absl::StatusOr<broker::ProduceResult> result)
       CAIRN_REQUIRES(mutex_) {
+    CAIRN_DCHECK(sequence >= first_sequence_ && sequence < next_sequence_,
+                 "a request keeps its slot until it is answered");
     Slot& slot = slots_[sequence - first_sequence_];
+    CAIRN_DCHECK(!slot.answer.has_value(), "a request has one answer");
     bytes_in_flight_ -= slot.bytes;
     slot.answer = std::move(result);
     if (slot.span != nullptr) EndRequest(*slot.span, slot.answer->status());
@@ -239,6 +245,8 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
   ProduceWork NextWork() override CAIRN_REQUIRES(mutex_) {
     ProduceWork work;
     if (finished_) return work;
+    CAIRN_DCHECK(first_sequence_ + slots_.size() == next_sequence_,
+                 "responses are in request order");
     if (!writing_) {
       if (broken_) return FinishWith(absl::CancelledError("the client disconnected"));
       if (slots_.empty() && draining_) {
@@ -267,6 +275,7 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
   }
 
   ProduceWork FinishWith(absl::Status status) CAIRN_REQUIRES(mutex_) {
+    CAIRN_DCHECK(!finished_ && !writing_, "a stream ends once, after its earlier responses");
     finished_ = true;
     final_status_ = status;
     ProduceWork work;

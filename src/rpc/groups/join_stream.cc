@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "api/status_codec.h"
+#include "base/debug_check.h"
 #include "base/error_info.h"
 #include "base/escaped_name.h"
 #include "groups/group_client.h"
@@ -108,7 +109,10 @@ class JoinStream final
     });
   }
   void OnLeft() {
-    Advance([this]() CAIRN_REQUIRES(mutex_) { left_ = true; });
+    Advance([this]() CAIRN_REQUIRES(mutex_) {
+      CAIRN_DCHECK(leaving_ && !left_, "a member leaves once");
+      left_ = true;
+    });
   }
   void ReadOn() {
     Advance([this]() CAIRN_REQUIRES(mutex_) { reading_ = false; });
@@ -127,6 +131,7 @@ class JoinStream final
   void Accept() {
     {
       const base::MutexLock lock(mutex_);
+      CAIRN_DCHECK(reading_, "a member has one request at a time");
       ++requests_;
     }
     if (session_ == nullptr) {
