@@ -6,8 +6,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/debug_check.h"
 #include "base/gather.h"
 #include "base/strings.h"
+#include "env/ownership.h"
 #include "env/scope.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/limits.h"
@@ -50,6 +52,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
         reader_(services_.node, isolation_, user()) {}
 
   void Start() {
+    CAIRN_DCHECK_ON(call_->loop());
     call_->OnDrain([self = shared_from_this()] {
       self->hurry_ = true;
       if (!self->collecting_) self->Finish();
@@ -181,6 +184,8 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
   // ---- reading ----
 
   void Collect() {
+    CAIRN_DCHECK_ON(call_->loop());
+    CAIRN_DCHECK(!collecting_, "the loop leaves the request alone while a step runs");
     if (call_->abandoned()) return End();
     session_.SetWake(nullptr);
     CheckBasis();
@@ -236,6 +241,8 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
   }
 
   void Read() {
+    CAIRN_DCHECK_ON(call_->loop());
+    CAIRN_DCHECK(!collecting_, "the loop leaves the request alone while a step runs");
     const auto allowance = quotas().AllowRead(QuotaClientOf(*call_));
     const bool is_paused = allowance.pause_ns > 0;
     Pause(allowance.pause_ns);
@@ -273,6 +280,8 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
   }
 
   void Decide() {
+    CAIRN_DCHECK_ON(call_->loop());
+    CAIRN_DCHECK(!collecting_, "the loop leaves the request alone while a step runs");
     if (done_) return;
     if (call_->abandoned()) return End();
     const bool is_satisfied = IsSatisfied();
@@ -327,7 +336,9 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
   }
 
   void Finish() {
+    CAIRN_DCHECK_ON(call_->loop());
     if (done_) return;
+    CAIRN_DCHECK(!collecting_, "the loop leaves the request alone while a step runs");
     End();
     if (call_->abandoned()) return;
     if (session_.basis().access_version != AccessVersion()) DropDeniedRecords();
@@ -406,6 +417,8 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     if (part == nullptr) return;
     out.error = Code(part->error);
     if (part->target.read_replica != NodeId()) out.read_replica = part->target.read_replica.value();
+    CAIRN_DCHECK(part->entries.empty() || topic.refusal != ErrorCode::kTopicNotPermitted,
+                 "records go only to a permitted client");
     out.records->entries = std::move(part->entries);
   }
 

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/debug_check.h"
 #include "kafka/record_batch.h"
 #include "kafka_rpc/limits.h"
 #include "kafka_rpc/records/end_marker.h"
@@ -176,6 +177,7 @@ void FetchReader::OnReadError(FetchPart& part, Offset from, const absl::Status& 
 }
 
 void FetchReader::Take(FetchPart& part, broker::FetchResult fetched) {
+  CAIRN_DCHECK(part.target.error == kafka::ErrorCode::kNone, "only a served partition is read");
   part.ends = EndsOf(*part.target.partition, fetched.log_start, fetched.high_watermark);
   part.seen = fetched.entries.empty() ? fetched.from : fetched.high_watermark;
   part.end = fetched.high_watermark;
@@ -198,6 +200,7 @@ void FetchReader::Take(FetchPart& part, broker::FetchResult fetched) {
 }
 
 void FetchReader::DropRecords(FetchPart& part) {
+  CAIRN_DCHECK(part.bytes <= bytes_, "a response counts the bytes of all its parts");
   bytes_ -= std::exchange(part.bytes, 0);
   part.entries.clear();
   part.state = FetchPart::State::kSkipped;

@@ -5,6 +5,8 @@
 #include <tuple>
 
 #include "absl/status/status.h"
+#include "base/debug_check.h"
+#include "env/ownership.h"
 #include "kafka_rpc/limits.h"
 
 namespace cairn::kafka_rpc {
@@ -29,6 +31,7 @@ bool AsksTheSame(const kafka::FetchRequest::Partition& a, const kafka::FetchRequ
 }  // namespace
 
 kafka::ErrorCode FetchSession::Begin(const kafka::FetchRequest& request, bool by_id) {
+  CAIRN_DCHECK_ON(loop_);
   const bool same_options =
       by_id == by_id_ && request.isolation == isolation_ && request.rack_id == rack_;
   if (const auto error = AdvanceEpoch(request, same_options); error != kafka::ErrorCode::kNone) {
@@ -130,6 +133,7 @@ void FetchSession::Remove(const std::vector<Slot*>& slots) {
   std::erase_if(ready_, [](const Slot* slot) { return !slot->is_ready; });
   for (Slot* const slot : slots) {
     CancelWait(*slot);
+    CAIRN_DCHECK(slots_[slot->index] == slot, "a slot knows its place");
     slots_[slot->index] = slots_.back();
     slots_[slot->index]->index = slot->index;
     slots_.pop_back();
@@ -147,6 +151,7 @@ std::vector<FetchSession::Slot*> FetchSession::TakeReady() {
 }
 
 void FetchSession::MarkReady(Slot& slot) {
+  CAIRN_DCHECK_ON(loop_);
   if (!std::exchange(slot.is_ready, true)) ready_.push_back(&slot);
 }
 
@@ -160,6 +165,7 @@ void FetchSession::Invalidate() {
 }
 
 void FetchSession::Await(Slot& slot, broker::Partition& partition, Offset end) {
+  CAIRN_DCHECK_ON(loop_);
   if (slot.wait_number != 0 && slot.wait_end == end) return;
   CancelWait(slot);
   slot.wait_number = ++last_wait_number_;
@@ -180,9 +186,11 @@ void FetchSession::CancelWait(Slot& slot) {
 }
 
 void FetchSession::OnReady(uint64_t wait_number, const absl::Status& status) {
+  CAIRN_DCHECK_ON(loop_);
   const auto wait = waiting_.extract(wait_number);
   if (wait.empty()) return;
   Slot& slot = *wait.mapped();
+  CAIRN_DCHECK(slot.wait_number == wait_number, "a partition has one wait");
   slot.wait_number = 0;
   slot.known_end =
       absl::IsUnavailable(status) ? Offset() : std::max(slot.known_end, slot.wait_end + 1);
@@ -216,6 +224,7 @@ base::ResponseRoom FetchSession::TakeRoom(base::MemoryPool& pool, size_t bytes,
 }
 
 void FetchSession::OnMemory(base::MemoryPool::Share share) {
+  CAIRN_DCHECK_ON(loop_);
   if (!std::exchange(awaits_memory_, false)) return;
   memory_ = std::move(share);
   const uint64_t grant = ++grants_;
@@ -233,11 +242,13 @@ void FetchSession::Wake() {
 }
 
 void FetchSession::Tick() {
+  CAIRN_DCHECK_ON(loop_);
   if (idle_ticks_ == kIdleTicks) Invalidate();
   if (idle_ticks_ <= kIdleTicks) ++idle_ticks_;
 }
 
 void FetchSession::Stop() {
+  CAIRN_DCHECK_ON(loop_);
   wake_ = nullptr;
   id_ = 0;
   named_slots_.clear();
