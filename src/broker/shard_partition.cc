@@ -8,6 +8,7 @@
 #include "base/status_macros.h"
 #include "broker/compaction_settings.h"
 #include "broker/producer_snapshot.h"
+#include "env/ownership.h"
 
 namespace cairn::broker {
 namespace {
@@ -72,6 +73,7 @@ Offset ShardPartition::high_watermark() const {
 }
 
 std::string ShardPartition::SnapshotState() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   return EncodeProducerSnapshot(states_, transactions_, std::max(high_watermark(), states_end_));
 }
 
@@ -79,6 +81,7 @@ std::string ShardPartition::SnapshotState() {
 // OnCommitted then reports the new one.
 consensus::Replica::Owner::BeforeReset ShardPartition::OnReset(Offset start,
                                                                const std::string& state) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   auto snapshot = DecodeProducerSnapshot(state);
   absl::Status status = snapshot.status();
   if (status.ok() && snapshot->end < start) {
@@ -99,6 +102,7 @@ consensus::Replica::Owner::BeforeReset ShardPartition::OnReset(Offset start,
 }
 
 void ShardPartition::OnLeader(NodeId leader) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   leader_ = leader;
   ++leader_changes_;
   dependencies_.counters->leader_changes.fetch_add(1, std::memory_order_release);

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/debug_check.h"
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "broker/shard_partition.h"
+#include "env/ownership.h"
 #include "env/scope.h"
 
 namespace cairn::broker {
@@ -92,6 +94,9 @@ absl::StatusOr<FetchResult> ShardPartition::ReadNow(Offset from, size_t max_byte
     if (!entries.ok()) return entries.status();
     result.entries = *std::move(entries);
   }
+  CAIRN_DCHECK(
+      result.entries.empty() || result.entries.back().header.base_offset < result.high_watermark,
+      "readers see only committed records");
   if (isolation == Isolation::kCommitted) {
     CAIRN_RETURN_IF_ERROR(StopAtUncertain(undecided, log->options().directory, result.entries));
     log::HideAborted(result.entries, hidden);
@@ -142,6 +147,7 @@ void ShardPartition::Cancel(uint64_t wait) {
 // If this replica still has no leader by then, the readers that wait now are sent to another
 // replica. The log may be continuing there.
 void ShardPartition::EndReadersLater() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   dependencies_.loop->PostAfter(kLeaderlessReadNs, [weak = weak_from_this(),
                                                     last = readers_.NewId(),
                                                     changes = leader_changes_] {
@@ -191,6 +197,7 @@ void ShardPartition::AwaitPlace(LogPlace /*place*/, EndIs end, Ready ready) {
 }
 
 void ShardPartition::LookForEnd(Ready ready) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   const auto self = shared_from_this();
   env::WaitUntil(
       *dependencies_.loop, kEndPolling,

@@ -6,11 +6,13 @@
 #include "base/error_info.h"
 #include "base/strings.h"
 #include "broker/shard_partition.h"
+#include "env/ownership.h"
 #include "log/transaction_marker.h"
 
 namespace cairn::broker {
 
 std::optional<Offset> ShardPartition::PrepareMarker(log::Batch& request, Offset next) const {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   const TransactionStates::Producer producer = transactions_.Appended(request.producer_id);
   log::TransactionMarker marker{.commit = request.transaction.role == log::TransactionRole::kCommit,
                                 .coordinator_epoch = request.transaction.coordinator_epoch,

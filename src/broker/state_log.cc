@@ -4,8 +4,10 @@
 #include <optional>
 #include <utility>
 
+#include "base/debug_check.h"
 #include "base/error_info.h"
 #include "base/status_macros.h"
+#include "env/ownership.h"
 #include "log/batch.h"
 #include "log/compression.h"
 #include "log/records.h"
@@ -43,6 +45,7 @@ absl::AnyInvocable<void(Result)> StateLog::OnExecutor(What what) {
 
 void StateLog::Start(std::weak_ptr<void> owner, std::string first,
                      absl::AnyInvocable<void()> ready) {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   owner_ = std::move(owner);
   first_ = std::move(first);
   ready_ = std::move(ready);
@@ -62,6 +65,7 @@ void StateLog::ReadOn(Offset from) {
 }
 
 void StateLog::TakeIn(const absl::StatusOr<FetchResult>& fetched, Offset from) {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   if (ended_) return;
   if (!fetched.ok()) {
     // Retention has removed the records meanwhile.
@@ -125,6 +129,7 @@ void StateLog::OnFirstWritten(const absl::Status& status) {
 }
 
 void StateLog::Write(std::vector<std::string> records, Done done) {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   if (ended_) return done(false);
   size_t bytes = 0;
   for (const std::string& record : records) bytes += record.size();
@@ -145,6 +150,7 @@ void StateLog::WriteOn() {
          (renewing_ || !to_write_.empty())) {
     std::vector<Append> together;
     if (renewing_) {
+      CAIRN_DCHECK(written_.empty(), "only committed state is rewritten");
       together.push_back({.records = state_.RecordsBehind(renewed_, kStateWriteBytes),
                           .done = [](bool /*done*/) {}});
       renewing_ = !renewed_.empty();
@@ -165,14 +171,19 @@ void StateLog::WriteOn() {
     const Offset expected = next_;
     next_ = next_ + builder.record_count();
     written_.push_back(std::move(together));
-    partition_->Produce(
-        builder.Take(), expected,
-        OnExecutor<absl::StatusOr<ProduceResult>>(
-            [this](const absl::StatusOr<ProduceResult>& result) { OnWritten(result.status()); }));
+    partition_->Produce(builder.Take(), expected,
+                        OnExecutor<absl::StatusOr<ProduceResult>>(
+                            [this, expected](const absl::StatusOr<ProduceResult>& result) {
+                              CAIRN_DCHECK(!result.ok() || result->base_offset == expected,
+                                           "an append gets the offset that it expects");
+                              OnWritten(result.status());
+                            }));
   }
 }
 
 void StateLog::OnWritten(const absl::Status& status) {
+  CAIRN_DCHECK_ON(dependencies_.executor);
+  CAIRN_DCHECK(!written_.empty(), "each append is answered once");
   if (!status.ok()) return on_lost_(absl::OkStatus());
   std::vector<Append> together = std::move(written_.front());
   written_.pop_front();
@@ -190,6 +201,7 @@ void StateLog::OnWritten(const absl::Status& status) {
 }
 
 void StateLog::Confirm(Done done) {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   if (ended_) return done(false);
   to_confirm_.push_back(std::move(done));
   ConfirmOn();
@@ -208,6 +220,7 @@ void StateLog::ConfirmOn() {
 }
 
 void StateLog::End() {
+  CAIRN_DCHECK_ON(dependencies_.executor);
   if (std::exchange(ended_, true)) return;
   for (auto& together : std::exchange(written_, {})) {
     for (Append& append : together) append.done(false);

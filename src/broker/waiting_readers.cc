@@ -2,14 +2,18 @@
 
 #include <vector>
 
+#include "base/debug_check.h"
+
 namespace cairn::broker {
 
 void WaitingReaders::Add(Id id, Offset from, Partition::Ready ready) {
+  CAIRN_DCHECK(!offsets_.contains(id), "a reader waits once");
   readers_.emplace(std::make_pair(from, id), std::move(ready));
   offsets_.emplace(id, from);
 }
 
 void WaitingReaders::Wake(Offset end) {
+  CAIRN_DCHECK(readers_.size() == offsets_.size(), "each reader is in both indexes");
   while (!readers_.empty() && readers_.begin()->first.first < end) {
     auto reader = readers_.extract(readers_.begin());
     offsets_.erase(reader.key().second);
