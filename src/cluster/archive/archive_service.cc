@@ -13,6 +13,7 @@
 #include "cluster/plan/features.h"
 #include "consensus/raft/raft_replica.h"
 #include "env/by_executor.h"
+#include "env/ownership.h"
 #include "env/random_uuid.h"
 
 namespace cairn::cluster {
@@ -127,6 +128,7 @@ ArchivedRange ArchiveService::Work::Range() const {
 }
 
 ArchiveReport ArchiveService::Report() const {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   ArchiveReport report;
   if (!IsReady()) {
     report.unusable =
@@ -211,6 +213,7 @@ void ArchiveService::Need(const std::string& topic_directory,
 }
 
 void ArchiveService::Tick() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   // A node without a cluster has no records to archive and no folder name.
   if (dependencies_.node->cluster_id().is_nil()) return;
   if (!checking_ && NowMs() >= next_check_ms_) Check();
@@ -242,6 +245,7 @@ void ArchiveService::Check() {
 }
 
 void ArchiveService::OnChecked(const std::vector<archive::CheckedRequest>& requests) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   for (const archive::CheckedRequest& request : requests) {
     if (request.status.ok() || !request.needed) continue;
     return ReadName(
@@ -359,6 +363,7 @@ void ArchiveService::Refresh(absl::AnyInvocable<void()> done) {
 }
 
 void ArchiveService::OnRefreshed(const std::vector<Led>& led) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   std::map<GroupId, Work> work;
   for (const Led& one : led) {
     if (one.committed.log == nullptr) continue;  // being opened again after a fault of the disk
@@ -470,6 +475,7 @@ void ArchiveService::KeepBases() {
 }
 
 void ArchiveService::RemoveDue() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   if (scope_.stopped() || !IsReady()) return;
   const auto view = dependencies_.node->metadata();
   for (const auto& [group, work] : work_) {
@@ -496,6 +502,7 @@ void ArchiveService::RemoveDue() {
 }
 
 void ArchiveService::WriteDue() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   if (scope_.stopped() || !IsReady()) return;
   std::vector<std::pair<int64_t, GroupId>> due;
   for (const auto& [group, work] : work_) {

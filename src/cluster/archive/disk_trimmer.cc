@@ -7,6 +7,7 @@
 #include "cluster/archive/archive_folder.h"
 #include "cluster/node/node.h"
 #include "consensus/raft/raft_replica.h"
+#include "env/ownership.h"
 
 namespace cairn::cluster {
 namespace {
@@ -16,6 +17,7 @@ constexpr int kMaxUnderWay = 4;
 }  // namespace
 
 void DiskTrimmer::Poll() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   const int64_t now_ms = dependencies_.clock->MonotonicNs() / 1'000'000;
   if (stopped_ || now_ms < next_look_ms_ || !due_.empty() || under_way_ > 0) return;
   next_look_ms_ = now_ms + dependencies_.interval_ms;
@@ -46,6 +48,7 @@ void DiskTrimmer::Poll() {
 }
 
 void DiskTrimmer::TrimSome() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   while (!due_.empty() && under_way_ < kMaxUnderWay) {
     const Due due = std::move(due_.front());
     due_.pop_front();

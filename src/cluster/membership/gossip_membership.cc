@@ -11,6 +11,7 @@
 #include "cluster/membership/gossip_status.h"
 #include "cluster/plan/group_id.h"
 #include "env/host_port.h"
+#include "env/ownership.h"
 
 namespace cairn::cluster {
 namespace {
@@ -231,6 +232,7 @@ void GossipMembership::Stop(absl::AnyInvocable<void()> done) {
 // ---- events ----
 
 void GossipMembership::OnEvent(const gossip::SerfEvent& event) {
+  CAIRN_DCHECK_ON(*dependencies_.executor);
   if (const auto* change = std::get_if<gossip::MemberEvent>(&event)) {
     OnMemberEvent(*change);
   } else if (const auto* user = std::get_if<gossip::UserEvent>(&event)) {
@@ -275,6 +277,7 @@ void GossipMembership::Tick() {
 }
 
 void GossipMembership::Look() {
+  CAIRN_DCHECK_ON(*dependencies_.executor);
   if (gossip_ == nullptr) return;
   if (node_ != nullptr) cluster_ = node_->cluster_id();
   UpdateTags();
@@ -474,6 +477,7 @@ void GossipMembership::TryEach(const std::string& address, std::vector<gossip::A
 }
 
 void GossipMembership::OnJoinEnd(const std::string& address, const absl::Status& status) {
+  CAIRN_DCHECK_ON(*dependencies_.executor);
   joins_.Answered(address, status.ok() ? "" : std::string(status.message()),
                   dependencies_.clock->MonotonicNs());
   LookSoon();

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/debug_check.h"
 #include "base/error_info.h"
 #include "base/strings.h"
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/group_id.h"
 #include "cluster/plan/placement.h"
 #include "consensus/raft/raft_replica.h"
+#include "env/ownership.h"
 
 namespace cairn::cluster {
 namespace {
@@ -58,6 +60,7 @@ Arranger::Arranger(Dependencies dependencies, const std::vector<GroupId>& held, 
 }
 
 void Arranger::Follow(std::shared_ptr<const MetadataView> view) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   const auto before = std::exchange(view_, std::move(view));
   if (dependencies_.gate->caught_up()) {
     for (const GroupId group : std::exchange(outdated_, {})) Arrange(group);
@@ -91,23 +94,27 @@ void Arranger::Follow(std::shared_ptr<const MetadataView> view) {
 }
 
 void Arranger::Tidy() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   for (auto& [group, looks] : asking_) ++looks;
   for (const GroupId group : std::exchange(restless_, {})) Arrange(group);
 }
 
 std::optional<GroupId> Arranger::WaitsForArchive() const {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   const auto late =
       std::ranges::find_if(asking_, [](const auto& one) { return one.second > kPatientTidys; });
   return late == asking_.end() ? std::nullopt : std::optional(late->first);
 }
 
 void Arranger::Reopen(GroupId group) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   const auto found = lives_.find(group);
   if (found == lives_.end() || found->second.state != State::kOpen) return;
   Close(group, absl::UnavailableError("the replica is being reopened"), 0);
 }
 
 void Arranger::BeginAnew(GroupId group) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   const auto found = lives_.find(group);
   if (found == lives_.end() || found->second.state != State::kOpen) return;
   found->second.begins_anew = true;
@@ -118,6 +125,7 @@ void Arranger::BeginAnew(GroupId group) {
 
 // Takes the group's next step on this node, if there is one.
 void Arranger::Arrange(GroupId group) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   if (scope_.stopped() || view_ == nullptr) return;
   const Metadata& metadata = view_->metadata;
   const Topic* const topic = metadata.FindTopic(TopicOf(group));
@@ -193,6 +201,8 @@ void Arranger::Open(GroupId group, const Topic& topic, const PartitionInfo& part
   }
   const bool founds =
       !held && !spec.founders.empty() && partition.replicas.front() == dependencies_.self;
+  CAIRN_DCHECK(lives_.at(group).state == State::kHeld || lives_.at(group).state == State::kLeaving,
+               "a replica is opened only after its closing or removal has ended");
   lives_[group] = {.state = State::kOpening};
   if (spec.topic.restored_from.empty()) return OpenHere(std::move(spec), founds);
   asking_[group] = 0;
@@ -223,6 +233,8 @@ void Arranger::OpenHere(broker::ReplicaSpec spec, bool founds) {
 }
 
 void Arranger::OnOpened(GroupId group, bool founds) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
+  CAIRN_DCHECK(lives_.at(group).state == State::kOpening, "a replica takes one step at a time");
   asking_.erase(group);
   lives_[group].state = State::kOpen;
   const auto hosted = dependencies_.host->Find(group);
@@ -246,17 +258,21 @@ void Arranger::OnOpened(GroupId group, bool founds) {
 }
 
 void Arranger::Close(GroupId group, const absl::Status& why, uint64_t parting) {
+  CAIRN_DCHECK(lives_.at(group).state == State::kOpen, "only an open replica is closed");
   lives_[group] = {.state = State::kClosing,
                    .parting = parting,
                    .begins_anew = parting != 0 && lives_[group].begins_anew};
   dependencies_.host->Close(group, why, scope_.Bind([this, group] {
     Life& life = lives_[group];
+    CAIRN_DCHECK(life.state == State::kClosing, "a replica takes one step at a time");
     life.state = life.parting == 0 ? State::kHeld : State::kLeaving;
     Arrange(group);
   }));
 }
 
 void Arranger::Remove(GroupId group, const absl::Status& why) {
+  CAIRN_DCHECK(WasDeleted(view_->metadata, group) || lives_.at(group).departure.has_value(),
+               "a replica is deleted only with its topic, or after its group has removed it");
   lives_[group].state = State::kRemoving;
   to_remove_.emplace_back(group, why);
   RemoveNext();
@@ -286,6 +302,8 @@ void Arranger::RemoveHere(GroupId group, const absl::Status& why) {
 }
 
 void Arranger::OnRemoved(GroupId group, const absl::Status& removed) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
+  CAIRN_DCHECK(lives_.at(group).state == State::kRemoving, "a replica takes one step at a time");
   --removing_;
   if (!scope_.stopped()) RemoveNext();
   if (removed.ok()) {
@@ -330,6 +348,7 @@ void Arranger::Confirm(GroupId group, std::function<void(Life&, const Metadata&)
 }
 
 void Arranger::OnMembers(GroupId group, uint64_t parting, const GroupMembers& members) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   const auto found = lives_.find(group);
   if (found == lives_.end() || found->second.parting != parting) return;
   const PartitionInfo* const partition = view_->metadata.FindPartition(group);

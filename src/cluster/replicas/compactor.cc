@@ -10,6 +10,7 @@
 #include "cluster/plan/group_id.h"
 #include "cluster/replicas/compaction_steps.h"
 #include "consensus/raft/raft_replica.h"
+#include "env/ownership.h"
 #include "log/log_cleaning.h"
 
 namespace cairn::cluster {
@@ -85,6 +86,7 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
   // ---- on the reader ----
 
   void Step() {
+    CAIRN_DCHECK_ON(reader_);
     const uint64_t before = cleaning_->read_bytes() + cleaning_->written_bytes();
     const auto progress = cleaning_->Step();
     owner_->dependencies_.counters->key_bytes = cleaning_->key_bytes();
@@ -205,6 +207,7 @@ env::Executor& Compactor::ReaderOf(GroupId group) const {
 }
 
 void Compactor::Poll(const Metadata& metadata, bool may_clean) {
+  CAIRN_DCHECK_ON(scope_.executor());
   if (scope_.stopped()) return;
   const int64_t now_ms = NowMs();
   const int64_t passed_ms = looked_ms_ == 0 ? 0 : now_ms - looked_ms_;
@@ -268,6 +271,7 @@ void Compactor::Poll(const Metadata& metadata, bool may_clean) {
 }
 
 void Compactor::BeginNext() {
+  CAIRN_DCHECK_ON(scope_.executor());
   while (!has_pass_ && !candidates_.empty()) {
     const auto candidate = std::move(candidates_.front());
     candidates_.pop_front();
@@ -362,6 +366,7 @@ void Compactor::Report() {
 }
 
 void Compactor::TakeAnswer(const CleanAnswer& answer) {
+  CAIRN_DCHECK_ON(scope_.executor());
   for (const CleanAnswer::Log& row : answer.logs) {
     const GroupId group = row.group;
     const auto place = places_.find(group);
@@ -383,12 +388,14 @@ void Compactor::TakeAnswer(const CleanAnswer& answer) {
 }
 
 std::optional<Offset> Compactor::CleanOf(GroupId group) const {
+  CAIRN_DCHECK_ON(scope_.executor());
   const auto place = places_.find(group);
   if (place == places_.end() || !place->second.state) return std::nullopt;
   return place->second.state->clean;
 }
 
 void Compactor::CleanUpTo(GroupId group, Offset offset) {
+  CAIRN_DCHECK_ON(scope_.executor());
   if (const auto place = places_.find(group); place != places_.end()) {
     place->second.wanted = std::max(place->second.wanted, offset);
   }
@@ -401,6 +408,7 @@ void Compactor::CleanUpTo(GroupId group, Offset offset) {
 }
 
 std::string Compactor::trouble() const {
+  CAIRN_DCHECK_ON(scope_.executor());
   const bool no_room = std::ranges::any_of(places_, [this](const auto& one) {
     const Place& place = one.second;
     return place.no_room && place.due_ms && looked_ms_ - *place.due_ms >= kNoRoomReportMs;

@@ -12,6 +12,7 @@
 #include "cluster/replicas/compaction_state.h"
 #include "cluster/replicas/entries_codec.h"
 #include "consensus/raft/raft_replica.h"
+#include "env/ownership.h"
 #include "log/segment_repair.h"
 #include "log/store_header.h"
 
@@ -86,6 +87,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
   }
 
   void Prepare() {
+    CAIRN_DCHECK_ON(owner_->scope_.executor());
     if (++preparations_ > kMostPreparations) {
       return Finish(absl::AbortedError("the log changes too often"));
     }
@@ -107,6 +109,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
   // ---- on the reader ----
 
   void Begin(log::RepairTarget target) {
+    CAIRN_DCHECK_ON(*patient_.reader);
     // No pass changes this state while the log is damaged.
     const auto state = LoadCompactionState(*owner_->dependencies_.fs, target.directory,
                                            patient_.log->generation());
@@ -124,6 +127,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
 
   // One step at a time, so that other reads get their turn.
   void Step() {
+    CAIRN_DCHECK_ON(*patient_.reader);
     const auto progress = repair_->Step();
     if (!progress.ok()) return FinishFromReader(progress.status());
     switch (*progress) {
@@ -159,6 +163,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
   }
 
   void AfterTaking(const absl::Status& taken) {
+    CAIRN_DCHECK_ON(*patient_.reader);
     // The local disk has failed, so another source would not help.
     if (!taken.ok() && repair_->made().empty()) return FinishFromReader(taken);
     if (!taken.ok()) {
@@ -186,6 +191,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
   }
 
   void Fetch() {
+    CAIRN_DCHECK_ON(owner_->scope_.executor());
     if (sources_[source_] == kArchive) {
       if (!archive_matches_ && owner_->dependencies_.may_lack_records(patient_.group)) {
         return AskAnother(absl::FailedPreconditionError(
@@ -259,6 +265,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
   }
 
   void Finish(const absl::Status& status) {
+    CAIRN_DCHECK_ON(owner_->scope_.executor());
     owner_->OnJobDone(
         patient_.group, status,
         status.ok()
@@ -352,6 +359,7 @@ std::vector<Repairer::Patient> Repairer::Damaged() const {
 }
 
 void Repairer::Look() {
+  CAIRN_DCHECK_ON(scope_.executor());
   if (scope_.stopped()) return;
   const std::vector<Patient> patients = Damaged();
   const int64_t now_ms = dependencies_.clock->MonotonicNs() / 1'000'000;

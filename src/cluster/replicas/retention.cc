@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/gather.h"
+#include "env/ownership.h"
 
 namespace cairn::cluster {
 
@@ -14,6 +15,7 @@ void Retention::Start() {
 }
 
 void Retention::RunPass() {
+  CAIRN_DCHECK_ON(core_.scope.executor());
   if (std::exchange(is_choosing_, true)) return;
   const MetadataGate::View view = core_.gate->newest();
   const base::Gather<std::vector<Expired>> pass(
@@ -40,6 +42,7 @@ void Retention::ConfirmAndRemove(const MetadataGate::View& chosen_by,
   if (!needs_barrier || std::exchange(is_confirming_, true)) return;
   core_.gate->Confirm(
       [this, chosen_by, all = std::move(expired)](const MetadataGate::View& confirmed) {
+        CAIRN_DCHECK_ON(core_.scope.executor());
         is_confirming_ = false;
         for (const Expired& one : all) {
           const auto hosted = one.hosted.lock();
