@@ -7,9 +7,11 @@
 #include "archive/log_match.h"
 #include "archive/object_names.h"
 #include "archive/object_repair.h"
+#include "base/debug_check.h"
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "env/ownership.h"
 
 namespace cairn::archive {
 namespace {
@@ -39,6 +41,7 @@ Archiver::Archiver(Dependencies dependencies, Options options)
     : dependencies_(std::move(dependencies)), options_(std::move(options)) {}
 
 void Archiver::Note(CommittedLog committed) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   const uint64_t log_bytes = committed.log->size_bytes();
   if (!HasWaiting() && committed.end_offset > archived_) {
     waiting_since_ms_ = NowMs();
@@ -59,6 +62,8 @@ bool Archiver::IsDue() const {
 }
 
 void Archiver::Write(Done done) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
+  CAIRN_DCHECK(done_ == nullptr, "an archiver holds one object at a time");
   done_ = std::move(done);
   if (!last_) return FindEnd();
   if (!awaits_first_upload()) return WriteNext();
@@ -155,6 +160,7 @@ void Archiver::Build(std::string producers) {
 }
 
 void Archiver::ReadNext(const std::shared_ptr<Building>& building) {
+  CAIRN_DCHECK_ON(*dependencies_.reader);
   absl::Status status = building->builder == nullptr ? Begin(*building) : ReadEntries(*building);
   if (status.ok() && !building->ready && !stopped_) {
     return dependencies_.reader->Post(
@@ -205,12 +211,16 @@ absl::Status Archiver::ReadEntries(Building& building) {
                                             " in the log, but found none"));
   }
   building.next.object = builder.Finish();
+  CAIRN_DCHECK(building.next.object.summary.end.offset <= building.committed.end_offset,
+               "only committed entries are archived");
   building.ready = true;
   return absl::OkStatus();
 }
 
 void Archiver::Put(Next next) {
   if (stopped_) return Finish();
+  CAIRN_DCHECK(last_ && next.object.summary.first_offset == last_->end.offset,
+               "an object begins at the end of its predecessor");
   dependencies_.prove_lead(
       [self = shared_from_this(), next = std::move(next)](const absl::Status& leads) mutable {
         // Another node leads and continues the chain. The owner will stop this archiver.
@@ -226,6 +236,7 @@ void Archiver::Put(Next next) {
 }
 
 void Archiver::OnPut(const Next& next, const absl::Status& status) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   if (!status.ok()) {
     // After any error the object may exist: from this attempt, an earlier attempt or another node.
     last_.reset();
@@ -253,6 +264,7 @@ void Archiver::OnPut(const Next& next, const absl::Status& status) {
 }
 
 void Archiver::Repair(Offset first, absl::AnyInvocable<void(absl::Status)> done) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   if (stopped_) return done(absl::UnavailableError("another node leads the partition"));
   RepairObject({.dependencies = dependencies_,
                 .options = options_,
@@ -280,7 +292,11 @@ void Archiver::Fail(const absl::Status& why) {
   Finish();
 }
 
-void Archiver::Finish() { std::exchange(done_, nullptr)(); }
+void Archiver::Finish() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
+  CAIRN_DCHECK(done_ != nullptr, "a write ends once");
+  std::exchange(done_, nullptr)();
+}
 
 ArchiverStatus Archiver::status() const {
   ArchiverStatus status{.archived_end = knows_end_ ? std::optional(archived_) : std::nullopt,

@@ -10,6 +10,7 @@
 #include "archive/listed_chain.h"
 #include "archive/object_names.h"
 #include "archive/tree_owner.h"
+#include "base/debug_check.h"
 #include "base/strings.h"
 
 namespace cairn::archive {
@@ -81,6 +82,7 @@ std::optional<ChainRetention::Kept> ChainRetention::kept(const LogExtent& extent
 
 void ChainRetention::Work(const log::RetentionPolicy& policy, const LogExtent& extent,
                           absl::AnyInvocable<void(absl::Status)> done) {
+  CAIRN_DCHECK(!busy_, "retention takes one step at a time");
   // A failed deletion is reported only while there is something to delete.
   absl::Status refusal = std::exchange(removal_, absl::OkStatus());
   if (!refusal.ok() && !IsDue(policy, extent)) return done(absl::OkStatus());
@@ -289,6 +291,7 @@ void ChainRetention::SelectExpired(const std::vector<env::ObjectInfo>& candidate
 }
 
 void ChainRetention::Remove(const log::RetentionPolicy& policy, const Expired& expired) {
+  CAIRN_DCHECK(!oldest_->is_last, "a chain's last object stays");
   dependencies_.confirm(policy, [self = shared_from_this(),
                                  expired](const absl::Status& confirmed) {
     if (!confirmed.ok()) return self->Finish(confirmed);
@@ -339,6 +342,7 @@ void ChainRetention::FailToRemove(const absl::Status& status) {
 }
 
 void ChainRetention::Finish(const absl::Status& status) {
+  CAIRN_DCHECK(busy_, "a step ends once");
   busy_ = false;
   if (!status.ok()) not_before_ms_ = NowMs() + (removal_.ok() ? kRecheckMs : kRemoveAgainMs);
   std::exchange(done_, nullptr)(status);
