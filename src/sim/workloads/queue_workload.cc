@@ -21,7 +21,7 @@ namespace {
 constexpr int64_t kQueueStartMs = 30'000;
 constexpr int64_t kQueueDrainMs = 120'000;
 // A node with 4 KiB for responses delivers one batch at a time, and its reads wait in turn.
-constexpr int64_t kStarvedDrainMs = 3'600'000;
+constexpr int64_t kStarvedDrainMs = 1'200'000;
 constexpr int64_t kQueueLookMs = 200;
 constexpr size_t kQueueScanBytes = 1 << 20;
 
