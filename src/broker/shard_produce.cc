@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/debug_check.h"
 #include "base/error_info.h"
 #include "base/outcome.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/shard_partition.h"
+#include "env/ownership.h"
 #include "env/scope.h"
 
 namespace cairn::broker {
@@ -117,6 +119,7 @@ void ShardPartition::Produce(log::Batch batch, std::optional<Offset> expected_of
 }
 
 void ShardPartition::TakeArrived() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   std::vector<Request> arrived;
   {
     const base::MutexLock lock(arrived_mutex_);
@@ -147,6 +150,7 @@ void ShardPartition::PlaceSoon() {
 }
 
 void ShardPartition::PlaceGathered() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   if (gathered_.empty()) return;
   gathered_bytes_ = 0;
   const Offset first = replica_->next_offset();
@@ -259,6 +263,7 @@ void ShardPartition::TraceWait(const base::TraceContext& trace, int64_t start_ns
 
 // Answers the committed requests at the front of the queue, in the order of the calls.
 void ShardPartition::Answer() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   if (answering_) return;  // called from a callback; the outer loop continues
   answering_ = true;
   const Offset committed = high_watermark();
@@ -272,6 +277,8 @@ void ShardPartition::Answer() {
     dependencies_.counters->inflight_bytes.fetch_sub(waiter.bytes, std::memory_order_relaxed);
     waiter.share.reset();
     Count(waiter, now_ns);
+    CAIRN_DCHECK(!waiter.result.ok() || waiter.result->base_offset <= committed,
+                 "only a committed batch is acknowledged");
     waiter.done(std::move(waiter.result));
   }
   answering_ = false;
@@ -286,6 +293,8 @@ void ShardPartition::Count(const Waiter& waiter, int64_t now_ns) {
 }
 
 void ShardPartition::OnCommitted(Offset high_watermark) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
+  CAIRN_DCHECK(high_watermark >= this->high_watermark(), "the high watermark only rises");
   NodeCounters& counters = *dependencies_.counters;
   bool publishes = publish_at_ && high_watermark >= *publish_at_;
   if (publishes) publish_at_.reset();
@@ -314,6 +323,7 @@ void ShardPartition::OnCommitted(Offset high_watermark) {
 }
 
 void ShardPartition::OnAppended(std::span<const log::Entry> batches) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   for (const log::Entry& entry : batches) {
     if (entry.header.kind != log::EntryKind::kBatch) continue;
     if (entry.header.base_offset >= states_end_) {
@@ -325,6 +335,7 @@ void ShardPartition::OnAppended(std::span<const log::Entry> batches) {
 }
 
 void ShardPartition::OnTruncated(Offset from) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   transactions_.Truncate(from);
   while (!uncommitted_.empty() && uncommitted_.back().base_offset >= from) {
     states_.Forget(uncommitted_.back());
@@ -333,6 +344,7 @@ void ShardPartition::OnTruncated(Offset from) {
 }
 
 void ShardPartition::OnAbandoned(const absl::Status& error) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   waves_.clear();
   if (!gathered_.empty()) PlaceSoon();
   Fail(high_watermark(), base::WithUnknownOutcome(error));

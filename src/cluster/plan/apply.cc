@@ -2,8 +2,10 @@
 // anything.
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <utility>
 
+#include "base/debug_check.h"
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -576,7 +578,14 @@ absl::StatusOr<CommandResult> Apply(Metadata& metadata, const Command& command) 
   if (metadata.cluster_id.is_nil() && !std::holds_alternative<InitCluster>(command)) {
     return absl::FailedPreconditionError("there is no cluster yet");
   }
+
+  std::optional<Metadata> before;
+  if (base::DebugChecksEnabled()) before = metadata;
   Result result = std::visit([&](const auto& c) { return ApplyTo(metadata, c); }, command);
+  CAIRN_DCHECK(result.ok() || !before || metadata == *before, "a rejected command changes nothing");
+  CAIRN_DCHECK(!before || metadata.next_topic >= before->next_topic,
+               "topic numbers are not reused");
+
   // An older node stops at the command even if it is rejected.
   const Feature needed = std::visit([](const auto& c) { return c.Needs(); }, command);
   metadata.used_features.level = std::max(metadata.used_features.level, needed.level);

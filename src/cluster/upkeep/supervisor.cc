@@ -15,6 +15,7 @@
 #include "cluster/plan/memberships.h"
 #include "cluster/plan/next_step.h"
 #include "consensus/raft/raft_replica.h"
+#include "env/ownership.h"
 
 namespace cairn::cluster {
 namespace {
@@ -74,6 +75,7 @@ void Supervisor::Stop() {
 }
 
 void Supervisor::WhenLooked(absl::AnyInvocable<void()> done) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   if (scope_.stopped() || !IsController() || (was_controller_ && looked_)) return done();
   when_looked_.push_back(std::move(done));
   if (was_controller_) return;  // a round is under way
@@ -81,6 +83,7 @@ void Supervisor::WhenLooked(absl::AnyInvocable<void()> done) {
 }
 
 void Supervisor::TickNow() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   dependencies_.loop->Cancel(timer_);
   Tick();
 }
@@ -91,6 +94,7 @@ void Supervisor::OnLooked() {
 }
 
 void Supervisor::WhenNodesAreHeard(absl::AnyInvocable<void()> done) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   if (scope_.stopped()) return done();
   LookWhoAnswers(dependencies_.controller->view()->metadata, NowMs());
   if (!awaits_node_) return done();
@@ -104,6 +108,7 @@ void Supervisor::OnNodesHeard() {
 bool Supervisor::IsController() const { return dependencies_.controller->replica().is_leader(); }
 
 void Supervisor::Tick() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   const int64_t now_ms = NowMs();
   const auto view = dependencies_.controller->view();
   const bool controller = IsController();
@@ -267,6 +272,7 @@ absl::Status Supervisor::CheckLetGo(NodeId node) {
 }
 
 void Supervisor::Reconcile(const MetadataView& view, int64_t now_ms) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   const Metadata& metadata = view.metadata;
   if (metadata.cluster_id.is_nil() || commands_under_way_ > 0 ||
       now_ms - reconciled_ms_ < (has_news_ ? kReconcileEveryMs : SurveyIntervalMs())) {
@@ -294,6 +300,7 @@ void Supervisor::Reconcile(const MetadataView& view, int64_t now_ms) {
 }
 
 void Supervisor::OnMove(const ReplicaMove& move) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   observed_.moves[move.group] = {.reason = move.reason, .to = move.to, .began_ms = NowMs()};
   dependencies_.on_move(move);
 }
@@ -360,6 +367,7 @@ void Supervisor::TakeReach(NodeId from, ReachReport report) {
 }
 
 void Supervisor::TakeDamage(NodeId from, const DamageReport& report) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   if (report.empty()) {
     damage_.erase(from);
   } else {
@@ -385,6 +393,7 @@ void Supervisor::ForgetDamage(int64_t now_ms) {
 }
 
 void Supervisor::OnLeading(GroupId group, Term term) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   led_.push_back({group, term});
   groups_.Visit(group);
   reported_room_to_ = NodeId();  // the controller may not know the size of this log

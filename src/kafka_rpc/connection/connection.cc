@@ -4,8 +4,10 @@
 #include <span>
 #include <utility>
 
+#include "base/debug_check.h"
 #include "base/response_room.h"
 #include "base/strings.h"
+#include "env/ownership.h"
 #include "kafka/big_endian.h"
 #include "kafka_rpc/admission.h"
 #include "kafka_rpc/limits.h"
@@ -41,6 +43,7 @@ void Connection::Start(std::string received, int64_t opened_ns) {
 // ---- requests ----
 
 void Connection::Advance() {
+  CAIRN_DCHECK_ON(context_.loop);
   // A request that is answered at once leads back here.
   if (reading_ || std::exchange(advancing_, true)) return;
   Step step = Step::kTaken;
@@ -206,6 +209,10 @@ void Connection::Begin(std::string frame) {
     Charge(context_.services, *call, {.requests = 1, .received_bytes = frame_bytes});
     paused_until_ns_ = std::max(paused_until_ns_, call->paused_until_ns());
   }
+  CAIRN_DCHECK(unanswered_.empty() || call->header().key == kProduce,
+               "only Produce requests run together");
+  CAIRN_DCHECK(!unanswered_.empty() || unanswered_bytes_ == 0,
+               "an answered request holds no bytes");
   unanswered_.push_back(call);
   unanswered_bytes_ += frame_bytes;
   Dispatch(context_.services, call);
@@ -317,6 +324,8 @@ void Connection::OnRead(const absl::StatusOr<size_t>& read) {
 // ---- answers ----
 
 void Connection::OnAnswered(const std::shared_ptr<Call>& call) {
+  CAIRN_DCHECK_ON(context_.loop);
+  CAIRN_DCHECK(call->answered(), "a call reports its answer");
   if (socket_ == nullptr) return;
   paused_until_ns_ = std::max(paused_until_ns_, call->paused_until_ns());
   const kafka::RequestHeader& header = call->header();
@@ -374,6 +383,7 @@ void Connection::ForEachUnanswered(Do what) {
 }
 
 void Connection::Poll(int64_t now) {
+  CAIRN_DCHECK_ON(context_.loop);
   ForEachUnanswered([now](Call& call) { call.Poll(now); });
   CheckStuckOffsets(now);
   if (socket_ == nullptr) return;
@@ -448,6 +458,7 @@ void Connection::HandOverToHttp() {
 }
 
 void Connection::Close() {
+  CAIRN_DCHECK_ON(context_.loop);
   if (socket_ == nullptr) return;
   const auto self = shared_from_this();
   socket_->Close();
