@@ -6,7 +6,7 @@ function(cairn_script_test name)
   cmake_parse_arguments(A "" "TIMEOUT" "COMMAND;LABELS" ${ARGN})
   add_test(NAME ${name} COMMAND ${A_COMMAND} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT ${A_TIMEOUT} LABELS "${A_LABELS}"
-                       PROCESSORS ${CAIRN_SLOTS_WAITING})
+                       PROCESSORS ${CAIRN_SLOTS_WAITING} ENVIRONMENT_MODIFICATION CAIRN_DEBUG_CHECKS=set:1)
 endfunction()
 
 # Of a test that has the machine for itself.
@@ -23,6 +23,8 @@ if(NOT CAIRN_SANITIZE)
   cairn_script_test(house/lint COMMAND scripts/lint LABELS house slow TIMEOUT 600)
   cairn_script_test(house/snapshots COMMAND scripts/linters/check-snapshots LABELS house TIMEOUT 60)
   cairn_script_test(house/snapshots-self-test COMMAND scripts/linters/check-snapshots --self-test LABELS house TIMEOUT 60)
+  cairn_script_test(house/planted-faults-fit COMMAND tests/house/planted_faults_test LABELS house TIMEOUT 120)
+  cairn_script_test(house/coverage-gate COMMAND tests/house/coverage_gate_test LABELS house TIMEOUT 120)
   if(CAIRN_WITH_GRPC)
     cairn_script_test(house/lint-clients COMMAND tests/house/lint_clients ${PROJECT_BINARY_DIR} LABELS house slow TIMEOUT 1800)
     cairn_script_test(house/every-check-belongs-to-a-suite
