@@ -37,9 +37,7 @@ void Retention::RunPass() {
 
 void Retention::ConfirmAndRemove(const MetadataGate::View& chosen_by,
                                  std::vector<Expired> expired) {
-  // With a full disk or a broken link, only the barrier tells the node of a shorter retention.
-  const bool needs_barrier = !expired.empty() || core_.gate->misses_changes();
-  if (!needs_barrier || std::exchange(is_confirming_, true)) return;
+  if (expired.empty() || std::exchange(is_confirming_, true)) return;
   core_.gate->Confirm(
       [this, chosen_by, all = std::move(expired)](const MetadataGate::View& confirmed) {
         CAIRN_DCHECK_ON(core_.scope.executor());

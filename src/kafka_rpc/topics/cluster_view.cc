@@ -23,7 +23,7 @@ bool HasLostBroker(const Services& services) {
 
 ClusterView::ClusterView(const Services& services, const Call& call)
     : services_(services),
-      view_(services.node.metadata()),
+      view_(services.node.gate().newest()),
       one_broker_(SeesOneBroker(services, call)),
       cluster_id_(view_->metadata.cluster_id.ToString()) {
   for (const auto& [id, node] : metadata().nodes) {

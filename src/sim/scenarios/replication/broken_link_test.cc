@@ -58,6 +58,17 @@ TEST_F(BrokenLinkTest, RetentionContinuesWithTheSettingsThatTheNodeHasMissed) {
   EXPECT_TRUE(RunUntil([&] { return hosted->log()->start_offset() > Offset(); }));
 }
 
+TEST_F(BrokenLinkTest, ANodeWithoutTheControllerShowsNewPartitions) {
+  ASSERT_NO_FATAL_FAILURE(Place({{1, 2, 3}}));
+  Cut(1, 2);
+  Pass(5);
+  cluster_.OrderAndWait(
+      cluster::AddPartitions{.name = "t", .first = 1, .partitions = {{NodeId(3), NodeId(1)}}});
+  Pass(3);
+  EXPECT_THAT(Metadata(2).value().leaders, testing::SizeIs(2));
+  EXPECT_TRUE(RunUntil([&] { return Metadata(2).value().leaders == Metadata(1).value().leaders; }));
+}
+
 TEST_F(BrokenLinkTest, ANodeWithoutTheControllerGivesOutProducerIds) {
   Cut(1, 2);
   Pass(5);
