@@ -116,6 +116,28 @@ class FailoverTest(unittest.TestCase):
         expected = 3 * sum(processor.commits for processor in busy + idle)
         wait_until(lambda: cluster.run("consume", "orders").count("order") == expected, "each committed record is read once")
 
+    def test_librdkafka_producers_survive_a_restart_of_all_nodes(self):
+        cluster = Cairn(self.lab, "node", 3, without=["secured"])
+        cluster.run("topic", "create", "orders", "--partitions", "3")
+        cluster.await_settled()
+        processors = [Processor(cluster.address, f"writer-{number}", f"group-{number}") for number in range(4)]
+        for processor in processors:
+            processor.transact()
+
+        for node in cluster.nodes:
+            node.stop()
+        for processor in processors:
+            self.assertRaises(KafkaException, processor.producer.list_topics, "orders", 1)
+        cluster.start_all()
+        cluster.await_settled()
+        for processor in processors:
+            processor.start(pause_s=0.2)
+        for processor in processors:
+            processor.await_commit("a producer commits after the restart")
+            processor.ending.set()
+        for processor in processors:
+            processor.thread.join(LIMIT_S)
+
     def test_a_starting_node_fails_no_login_and_shows_no_old_topic(self):
         password = self.lab.write("password", "password-of-all\n")
         operator = ("--user", "admin", "--password-file", password)

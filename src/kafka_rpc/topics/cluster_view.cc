@@ -11,12 +11,17 @@ namespace cairn::kafka_rpc {
 
 bool HasLostBroker(const Services& services) {
   // librdkafka remembers a coordinator for 15 minutes by default.
-  constexpr int64_t kRemovedRecentlyMs = 3'600'000;
+  constexpr int64_t kRememberedMs = 20 * 60'000;
+  const int64_t running_ms = services.node.gate().running_ms();
   const int64_t now_ms = services.clock.WallMs();
   const auto view = services.node.metadata();
   return std::ranges::any_of(view->metadata.nodes, [&](const auto& entry) {
     const cluster::NodeInfo& node = entry.second;
-    if (!node.is_member()) return now_ms - node.state_since_ms < kRemovedRecentlyMs;
+    if (!node.is_member()) return now_ms - node.state_since_ms < kRememberedMs;
+    // It may have lost all nodes at once, and then drops them as well.
+    const bool has_restarted = node.id == services.node.id() && running_ms < kRememberedMs &&
+                               node.state_since_ms < now_ms - running_ms;
+    if (has_restarted) return true;
     return !node.holds_name() || !services.node.Answers(node.id);
   });
 }
