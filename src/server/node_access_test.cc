@@ -9,6 +9,7 @@
 #include "cluster/node/metadata_end.h"
 #include "cluster/peers/commit_call.h"
 #include "cluster/peers/peer_calls.h"
+#include "cluster/peers/relayed_call.h"
 #include "consensus/peer/peer_transport.h"
 #include "groups/group_calls.h"
 #include "groups/pending_transactions.h"
@@ -62,6 +63,8 @@ constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
     {"PendingTransactions", groups::PendingTransactionsCall::kMethod},
     {"FindMetadataEnd", cluster::calls::FindMetadataEnd::kMethod},
     {"ReportChanges", cluster::calls::ReportChanges::kMethod},
+    {"Contacts", cluster::calls::Contacts::kMethod},
+    {"Relayed", cluster::RelayedCall::kMethod},
 };
 
 // A node with a certificate that no cluster has let in yet.

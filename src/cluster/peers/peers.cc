@@ -9,6 +9,13 @@
 #include "cluster/plan/group_id.h"
 
 namespace cairn::cluster {
+namespace {
+
+absl::Status OnlyForMembers() {
+  return absl::UnavailableError("only members of the cluster may make this request");
+}
+
+}  // namespace
 
 void Peers::Add(RowKey key, Row row) {
   const base::MutexLock lock(mutex_);
@@ -71,7 +78,8 @@ void Peers::AnswerRelayed(NodeId from, std::string payload,
 
 void Peers::Answer(uint16_t method, NodeId from, std::string payload,
                    consensus::PeerResponder responder, bool is_member) const {
-  if (method == RelayedCall::kMethod && is_member && from != NodeId()) {
+  if (method == RelayedCall::kMethod && is_member) {
+    if (from == NodeId()) return responder.Respond(OnlyForMembers());
     return AnswerRelayed(from, std::move(payload), std::move(responder));
   }
   const Row* row = Find({method, 0});
@@ -86,8 +94,7 @@ void Peers::Answer(uint16_t method, NodeId from, std::string payload,
   }
   // A node that was just let in calls again, with its id.
   if (from.value() == 0 && row->callers == PeerCallers::kMembers) {
-    return responder.Respond(
-        absl::UnavailableError("only members of the cluster may make this request"));
+    return responder.Respond(OnlyForMembers());
   }
   row->remote(from, std::move(payload), std::move(responder));
 }
