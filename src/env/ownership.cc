@@ -17,7 +17,7 @@ thread_local const TaskMark* innermost_task_mark = nullptr;
 // Differs between threads, and between nested tasks of one thread.
 const void* IdentifyCallingTask() {
   if (innermost_task_mark != nullptr) return innermost_task_mark;
-  return &innermost_task_mark;
+  return static_cast<const void*>(&innermost_task_mark);
 }
 
 }  // namespace
