@@ -196,7 +196,9 @@ class SwitchTest(unittest.TestCase):
         self.east.run("topic", "delete-records", self.topic, "--before", "13")
         produce(self.west, self.topic, 0, 5)
         self.assertEqual(self.west.json(*self.back)["topics"][0]["lost_offsets"], 3)
-        self.assertEqual(read_records(self.east.address, self.topic), read_records(self.west.address, self.topic)[13:])
+        copies = [record for record in read_records(self.west.address, self.topic) if int(record.split()[1]) >= 13]
+        self.assertEqual(len(copies), 2)
+        self.assertEqual(read_records(self.east.address, self.topic), copies)
 
     def test_back_compresses_a_record_below_the_limit(self):
         self.east.run("topic", "alter", self.topic, "-c", "max.message.bytes=100000")
