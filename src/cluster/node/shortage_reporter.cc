@@ -62,6 +62,18 @@ std::string TransactionTrouble(const NodeCore& core) {
                       "; see `cairn transaction list --open`");
 }
 
+// A sole voter that found the disk full stays its group's leader, but does not lead until it has
+// read its log again. On a slow disk that takes seconds.
+std::optional<GroupId> FindResumingReplica(const NodeCore& core) {
+  if (!core.host->counters().raft.no_space) return std::nullopt;
+  for (const auto& hosted : core.host->All()) {
+    if (hosted->replica == nullptr) continue;
+    const bool is_resuming = hosted->leader() == core.id() && !hosted->replica->is_leader();
+    if (is_resuming) return hosted->spec.group;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 ShortageReporter::ShortageReporter(NodeCore& core, const Tenants& tenants)
@@ -120,6 +132,11 @@ std::string ShortageReporter::Shortage() const {
   }
   if (const absl::Status disk = core_.disk_watch->state().status; !disk.ok()) {
     add(std::string(disk.message()));
+    return shortage;
+  }
+  if (const auto group = FindResumingReplica(core_)) {
+    add(base::StrCat("its disk was full, and ", core_.metadata()->metadata.GroupText(*group),
+                     " has not resumed yet"));
     return shortage;
   }
   if (const auto group = core_.arranger->WaitsForArchive()) {

@@ -56,5 +56,28 @@ TEST_F(FullDiskTest, IsToldByEveryNodeUntilThereIsRoom) {
   EXPECT_TRUE(RunUntil([&] { return Settled(); })) << cluster_.Unsettled(false);
 }
 
+TEST_F(FullDiskTest, IsReportedUntilASoleReplicaHasResumed) {
+  cluster_.machine(0).node().CreateTopic("alone", 1, 1, {}, [](const auto&) {});
+  ASSERT_TRUE(RunUntil(
+      [&] { return cluster_.Metadata()->metadata.FindTopic("alone") != nullptr && Settled(); }));
+  const cluster::Topic topic = *cluster_.Metadata()->metadata.FindTopic("alone");
+  const size_t number = cluster_.MachineOf(topic.partitions[0].replicas[0]).value();
+  Machine& machine = cluster_.machine(number);
+  const auto hosted = machine.node().host().Find(topic.group(0));
+
+  machine.SetFreeBytes(10'000);
+  log::BatchBuilder builder;
+  builder.Add("key", std::string(20'000, 'x'), 0);
+  hosted->partition->Produce(builder.Take(), std::nullopt, [](const auto&) {});
+  ASSERT_TRUE(RunUntil([&] { return !hosted->serves(); }));
+
+  machine.SetHangs(true);
+  machine.SetFreeBytes(UINT64_MAX);
+  EXPECT_TRUE(RunUntil([&] { return Says(number, "alone/0 has not resumed yet"); }));
+
+  machine.SetHangs(false);
+  EXPECT_TRUE(RunUntil([&] { return hosted->serves() && !Says(number, "has not resumed"); }));
+}
+
 }  // namespace
 }  // namespace cairn::sim
