@@ -42,8 +42,10 @@ TEST(KafkaSimTest, ClientsProduceAndConsumeDirectlyAndThroughGatewaysUnderFaults
 uint64_t CountInCleanRuns(const std::string& faults, void (*prepare)(World& world),
                           uint64_t (*count)(const Coverage& coverage)) {
   uint64_t sum = 0;
-  for (uint64_t seed = 1; seed <= 3; ++seed) {
+  for (uint64_t seed = 1; seed <= 6; ++seed) {
     SimOptions options = KafkaOptions(seed, faults);
+    options.nodes = 3;
+    options.workloads = {WorkloadKind::kClients};
     options.prepare = prepare;
     const SimResult result = RunSim(options);
     EXPECT_EQ(result.finding, "") << "seed " << seed;
