@@ -9,7 +9,13 @@ import unittest
 
 import aged
 import aiokafka
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import (
+    Consumer,
+    KafkaError,
+    KafkaException,
+    Producer,
+    TopicPartition,
+)
 from confluent_kafka.admin import AdminClient
 from harness import LIMIT_S, Cairn, Lab, wait_until
 from kafka_client import KafkaClient, text
