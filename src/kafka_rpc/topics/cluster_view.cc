@@ -11,7 +11,7 @@ namespace cairn::kafka_rpc {
 
 bool HasLostBroker(const Services& services) {
   // librdkafka remembers a coordinator for 15 minutes by default.
-  constexpr int64_t kRememberedMs = 20 * 60'000;
+  constexpr int64_t kRememberedMs = 1'200'000;
   const int64_t running_ms = services.node.gate().running_ms();
   const int64_t now_ms = services.clock.WallMs();
   const auto view = services.node.metadata();
