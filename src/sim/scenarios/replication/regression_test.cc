@@ -181,6 +181,7 @@ TEST_F(RegressionTest, ANewControllerPlansNothingBeforeItsTermIsCommitted) {
   world_.fabric.RunFor(10 * kSecond);
   // With this grace time, the next plan declares the node dead.
   ASSERT_TRUE(Run(cluster::ChangeSettings{{}, 1, {}}).ok());
+  ASSERT_TRUE(StepUntil([&] { return On(2).node().metadata()->metadata.settings.grace_ms == 1; }));
   ASSERT_TRUE(On(1).node().controller_replica()->Transfer(NodeId(2)).ok());
   ASSERT_TRUE(StepUntil([&] { return controller->is_leader(); }));
   for (const int32_t node : {1, 3}) On(node).SetHangs(true);
