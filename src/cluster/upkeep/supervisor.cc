@@ -191,7 +191,8 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
     const auto said = gossip.find(id);
     seen.gossip = said == gossip.end() ? GossipObservation() : said->second;
     seen.trouble = dependencies_.peers->transport().Trouble(id);
-    if (const auto relay = relays_.find(id); relay != relays_.end() && seen.trouble.empty()) {
+    const auto relay = relays_.find(id);
+    if (relay != relays_.end() && !seen.reachable && seen.trouble.empty()) {
       seen.trouble = base::StrCat(metadata.NodeText(relay->second),
                                   " hears it, so check its link to the controller first");
     }

@@ -69,6 +69,11 @@ TEST_F(BrokenLinkTest, ANodeWithoutTheControllerShowsNewPartitions) {
   EXPECT_TRUE(RunUntil([&] { return Metadata(2).value().leaders == Metadata(1).value().leaders; }));
 }
 
+TEST_F(BrokenLinkTest, TheControllerNamesANodeThatHearsASilentOne) {
+  Cut(1, 2);
+  EXPECT_TRUE(RunUntil([&] { return Says(0, "hears it, so check its link to the controller"); }));
+}
+
 TEST_F(BrokenLinkTest, ANodeWithoutTheControllerGivesOutProducerIds) {
   Cut(1, 2);
   Pass(5);
