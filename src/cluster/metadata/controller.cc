@@ -11,6 +11,7 @@
 #include "cluster/plan/group_id.h"
 #include "consensus/raft/raft_replica.h"
 #include "env/files.h"
+#include "env/ownership.h"
 #include "log/records.h"
 
 namespace cairn::cluster {
@@ -132,6 +133,7 @@ std::shared_ptr<const MetadataView> Controller::view() const {
 // ---- commands ----
 
 void Controller::Propose(const Command& command, std::string_view request_id, Done done) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   if (IsForGood(stuck_)) return done(stuck_, applied_);
   if (!stuck_.ok()) return done(absl::UnavailableError(stuck_.message()), applied_);
   const absl::StatusOr<std::string> encoded = EncodeForLog(command);
@@ -155,6 +157,7 @@ void Controller::WhenApplied(Offset offset, absl::AnyInvocable<void()> done) {
 }
 
 void Controller::OnCommitted(Offset high_watermark) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   high_watermark_ = high_watermark;
   if (!stuck_.ok() || high_watermark <= applied_) return;
   stuck_ = ApplyUpTo(high_watermark);
@@ -186,6 +189,7 @@ void Controller::ApplyAgain() {
 
 // Tells the listener and all waiting callers of the new applied_.
 void Controller::Tell() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   Publish();
   if (caught_up_ && stuck_.ok()) informed_.store(true);
   while (!waiting_.empty() && waiting_.begin()->first <= applied_) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/debug_check.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 
@@ -100,6 +101,7 @@ void GroupCommit::Schedule(std::shared_ptr<Source> source) {
 
 // No other thread uses the log as its writer.
 void GroupCommit::Admit(std::shared_ptr<Source> source, std::shared_ptr<log::Log> log) {
+  CAIRN_DCHECK(!writing_.contains(log.get()), "a log has one piece of work in progress");
   LogWork work = source->TakePending();
   if (work.empty()) return;
   sources_.try_emplace(log.get(), source);

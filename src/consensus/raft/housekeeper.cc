@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "env/ownership.h"
 #include "log/log_syncer.h"
 
 namespace cairn::consensus {
@@ -23,6 +24,7 @@ Housekeeper::Housekeeper(env::FileSystem& fs, const env::Clock& clock, env::Exec
 }
 
 void Housekeeper::Add(const std::shared_ptr<log::Log>& log, Job job) {
+  CAIRN_DCHECK_ON(loop_);
   Queue& queue = queues_[log.get()];
   queue.log = log;
   if (job.is_urgent) ++queue.urgent_jobs;
@@ -50,6 +52,7 @@ Housekeeper::Line* Housekeeper::NextLine() {
 }
 
 void Housekeeper::Dispatch() {
+  CAIRN_DCHECK_ON(loop_);
   if (idle()) return;
   const auto is_committing = [this](const auto& log) { return hooks_.is_committing(*log); };
   for (Worker& worker : workers_) {
@@ -91,6 +94,7 @@ void Housekeeper::Start(Worker& worker) {
 }
 
 void Housekeeper::Finish(Worker& worker, std::vector<Job> jobs, std::vector<absl::Status> results) {
+  CAIRN_DCHECK_ON(loop_);
   for (size_t i = 0; i < jobs.size(); ++i) jobs[i].done(std::move(results[i]));
   hooks_.on_returned(worker.logs);
   if (worker.is_background) --background_workers_;

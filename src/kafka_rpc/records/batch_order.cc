@@ -1,5 +1,6 @@
 #include "kafka_rpc/records/batch_order.h"
 
+#include "base/debug_check.h"
 #include "kafka/big_endian.h"
 #include "kafka/record_batch.h"
 
@@ -35,6 +36,7 @@ bool BatchOrder::Begin(const Batch& batch, int64_t now_ns) {
 
 void BatchOrder::End(const Key& key) {
   const auto found = undecided_.find(key);
+  CAIRN_DCHECK(found != undecided_.end(), "each batch that ends has begun");
   if (--found->second == 0) undecided_.erase(found);
 }
 
