@@ -2,12 +2,16 @@
 
 #include <algorithm>
 #include <limits>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "env/overlay_file_system.h"
+#include "env/posix.h"
 #include "log/entry_run.h"
+#include "log/log.h"
 #include "log/records.h"
 #include "log/synced_bytes.h"
 
@@ -218,11 +222,50 @@ class Verifier {
   Index next_index_;
 };
 
+// Names the log by its newest readable header; nullopt if it has none.
+std::optional<log::LogOptions> OptionsOf(env::FileSystem& fs, const StoredLog& stored) {
+  for (auto segment = stored.segments.rbegin(); segment != stored.segments.rend(); ++segment) {
+    const auto store = OpenStoreFile(fs, segment->path);
+    if (!store.ok()) continue;  // the verifier reports it, unless it is a leftover
+    log::LogOptions options;
+    options.directory = stored.directory;
+    options.topic_id = store->header.topic_id;
+    options.partition = store->header.partition;
+    return options;
+  }
+  return std::nullopt;
+}
+
+// Opens the log in memory, as a start would, and leaves out the files that this removes. If the log
+// does not open, all its files stay, so that the verifier can describe the damage.
+StoredLog WithoutLeftovers(env::FileSystem& fs, const StoredLog& stored,
+                           const JournalOverlay& journal, VerifyResult& result) {
+  const auto options = stored.whole ? OptionsOf(fs, stored) : std::nullopt;
+  if (!options) return stored;
+  const auto overlay = env::NewOverlayFileSystem(fs, stored.directory);
+  log::RecoveryReport report;
+  const auto opened = log::Log::Open(*overlay, env::SystemClock(), *options, report);
+  if (!opened.ok()) return stored;
+
+  StoredLog kept = stored;
+  std::erase_if(kept.segments, [&](const StoredSegment& segment) {
+    if (!absl::IsNotFound(overlay->Stat(segment.path).status())) return false;
+    // A start replays the journal first, which may give an empty file its records.
+    const auto store = OpenStoreFile(fs, segment.path, journal);
+    const bool is_refilled = store.ok() && store->journaled_bytes > log::kStoreHeaderBytes &&
+                             segment.base_offset >= (*opened)->end_offset();
+    if (!is_refilled) result.leftovers.push_back(segment.path);
+    return !is_refilled;
+  });
+  return kept;
+}
+
 }  // namespace
 
 absl::Status VerifyLog(env::FileSystem& fs, const StoredLog& stored, const JournalOverlay& journal,
                        VerifyResult& result, const std::function<void(uint64_t)>& on_progress) {
-  return Verifier(fs, stored, journal, result, on_progress).Run();
+  const StoredLog kept = WithoutLeftovers(fs, stored, journal, result);
+  return Verifier(fs, kept, journal, result, on_progress).Run();
 }
 
 }  // namespace cairn::apps

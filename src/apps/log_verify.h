@@ -27,6 +27,8 @@ struct VerifyResult {
   std::vector<Finding> findings;
   // Tails that were never acknowledged; the next start cuts them.
   std::vector<Finding> torn_tails;
+  // Store files that an interrupted operation has left; the next start removes them.
+  std::vector<std::string> leftovers;
 };
 
 // Adds what it finds in `stored` to `result`. Tells `on_progress` now and then how many bytes of

@@ -5,6 +5,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/files.h"
+#include "log/log.h"
 #include "log/segment.h"
 
 namespace cairn::apps {
@@ -17,17 +18,20 @@ absl::Status Collect(env::FileSystem& fs, const std::string& path, int depth,
                      std::vector<StoredLog>& logs) {
   CAIRN_ASSIGN_OR_RETURN(const auto entries, env::ListThroughLinks(fs, path));
   StoredLog found{.directory = path, .segments = {}, .whole = true};
-  bool is_log = false;
+  const bool is_log = std::ranges::any_of(entries, [](const env::DirectoryEntry& entry) {
+    return entry.name == "log-start" && !entry.is_directory;
+  });
   for (const env::DirectoryEntry& entry : entries) {
     const std::string child = env::JoinPath(path, entry.name);
     if (entry.is_directory) {
-      if (depth < kMaxDepth && entry.name[0] != '~') {
+      // A start removes the unfinished files of a repair or a compaction.
+      const bool is_staging =
+          is_log && (entry.name == log::kRepairDirectory || entry.name == log::kCleaningDirectory);
+      if (depth < kMaxDepth && entry.name[0] != '~' && !is_staging) {
         CAIRN_RETURN_IF_ERROR(Collect(fs, child, depth + 1, logs));
       }
     } else if (const auto base = log::ParseStoreFileName(entry.name)) {
       found.segments.push_back({.path = child, .base_offset = *base});
-    } else if (entry.name == "log-start") {
-      is_log = true;
     }
   }
   if (!is_log && found.segments.empty()) return absl::OkStatus();

@@ -59,6 +59,7 @@ void Print(const VerifyResult& result, OutputFormat output) {
                                      {"entries", result.entries},
                                      {"records", result.records},
                                      {"torn_tails", torn_tails},
+                                     {"leftovers", result.leftovers},
                                      {"findings", findings},
                                      {"ok", result.findings.empty()}})
               << '\n';
@@ -67,6 +68,9 @@ void Print(const VerifyResult& result, OutputFormat output) {
   for (const Finding& finding : result.findings) PrintFinding("DAMAGED", finding);
   for (const Finding& tail : result.torn_tails) {
     PrintFinding("never acknowledged; the next start truncates it", tail);
+  }
+  for (const std::string& file : result.leftovers) {
+    std::cout << "left by an interrupted operation; the next start removes it: " << file << '\n';
   }
   std::cout << WithCommas(result.files) << " files, " << WithCommas(result.entries) << " entries, "
             << WithCommas(result.records) << " records, "
