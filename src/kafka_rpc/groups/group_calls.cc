@@ -46,7 +46,10 @@ void FindCoordinator(const Services& services, const Reply<FindCoordinatorRespon
     row.error = Code(found.error);
     if (found.error != ErrorCode::kNone) return;
     auto address = gateway != nullptr ? gateway->advertised : env::ParseHostPort(found.address);
-    if (!address.ok()) return;
+    if (!address.ok()) {
+      row.error = Code(ErrorCode::kCoordinatorNotAvailable);
+      return;
+    }
     row.id = one_broker ? Gateway::kNodeId : found.node.value();
     row.host = draft.Keep(address->host);
     row.port = address->port;
