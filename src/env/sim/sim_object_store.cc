@@ -55,7 +55,7 @@ void SimObjectStore::Put(std::string name, std::vector<Slice> content, PutMode m
     std::string bytes;
     for (const Slice& slice : content) bytes += slice.view();
     const base::MutexLock lock(mutex_);
-    CAIRN_RETURN_IF_ERROR(Before());
+    CAIRN_RETURN_IF_ERROR(Before(Request::kPut));
     if (late_writes_ > 0) {
       --late_writes_;
       executor_.PostAfter(late_ns_, [this, name, bytes, mode] {
@@ -75,7 +75,7 @@ void SimObjectStore::Get(std::string name, ByteRange range, Done<std::string> do
   const auto get = [&]() -> absl::StatusOr<std::string> {
     CAIRN_RETURN_IF_ERROR(ValidateObjectName(name));
     const base::MutexLock lock(mutex_);
-    CAIRN_RETURN_IF_ERROR(Before());
+    CAIRN_RETURN_IF_ERROR(Before(Request::kGet));
     const auto object = objects_.find(name);
     if (object == objects_.end()) {
       return absl::NotFoundError(base::StrCat("GET ", name, ": no such object"));
@@ -95,7 +95,7 @@ void SimObjectStore::List(std::string prefix, std::string after, size_t limit,
                           Done<std::vector<ObjectInfo>> done) {
   const auto list = [&]() -> absl::StatusOr<std::vector<ObjectInfo>> {
     const base::MutexLock lock(mutex_);
-    CAIRN_RETURN_IF_ERROR(Before());
+    CAIRN_RETURN_IF_ERROR(Before(Request::kList));
     std::vector<ObjectInfo> found;
     for (auto at = objects_.lower_bound(std::max(prefix, after));
          at != objects_.end() && at->first.starts_with(prefix) &&
@@ -113,17 +113,16 @@ void SimObjectStore::Delete(std::string name, DeleteDone done) {
   const auto remove = [&]() -> absl::Status {
     CAIRN_RETURN_IF_ERROR(ValidateObjectName(name));
     const base::MutexLock lock(mutex_);
-    CAIRN_RETURN_IF_ERROR(Before());
-    CAIRN_RETURN_IF_ERROR(delete_failure_);
+    CAIRN_RETURN_IF_ERROR(Before(Request::kDelete));
     objects_.erase(name);
     return After();
   };
   Answer(std::move(done), remove());
 }
 
-void SimObjectStore::SetDeleteFailure(absl::Status failure) {
+void SimObjectStore::SetFailure(Request request, absl::Status failure) {
   const base::MutexLock lock(mutex_);
-  delete_failure_ = std::move(failure);
+  request_failures_[request] = std::move(failure);
 }
 
 void SimObjectStore::SetDelay(int64_t delay_ns) {

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
@@ -36,8 +37,10 @@ class SimObjectStore final : public ObjectStore {
   void SetDelay(int64_t delay_ns);
   // Every request fails with this until it is OK again, and does nothing.
   void SetFailure(absl::Status failure);
-  // The same for deletions only.
-  void SetDeleteFailure(absl::Status failure);
+  // The same for one kind of request.
+  enum class Request : uint8_t { kPut, kGet, kList, kDelete };
+  void SetFailure(Request request, absl::Status failure);
+  void SetDeleteFailure(absl::Status failure) { SetFailure(Request::kDelete, std::move(failure)); }
   // The next requests are done, but their answers are lost: UNAVAILABLE.
   void LoseAnswers(int count);
   // What is read next has a bit flipped on its way.
@@ -59,7 +62,9 @@ class SimObjectStore final : public ObjectStore {
 
  private:
   // What is wrong with the next request, before it is done and after it.
-  absl::Status Before() const CAIRN_REQUIRES(mutex_) { return failure_; }
+  absl::Status Before(Request request) CAIRN_REQUIRES(mutex_) {
+    return failure_.ok() ? request_failures_[request] : failure_;
+  }
   absl::Status After() CAIRN_REQUIRES(mutex_);
   absl::StatusOr<PutResult> PutNow(const std::string& name, const std::string& bytes, PutMode mode)
       CAIRN_REQUIRES(mutex_);
@@ -71,7 +76,7 @@ class SimObjectStore final : public ObjectStore {
   std::map<std::string, std::string> objects_ CAIRN_GUARDED_BY(mutex_);
   int64_t delay_ns_ CAIRN_GUARDED_BY(mutex_) = 1'000'000;
   absl::Status failure_ CAIRN_GUARDED_BY(mutex_);
-  absl::Status delete_failure_ CAIRN_GUARDED_BY(mutex_);
+  std::map<Request, absl::Status> request_failures_ CAIRN_GUARDED_BY(mutex_);
   int lost_answers_ CAIRN_GUARDED_BY(mutex_) = 0;
   bool flips_next_ CAIRN_GUARDED_BY(mutex_) = false;
   int late_writes_ CAIRN_GUARDED_BY(mutex_) = 0;
