@@ -125,7 +125,7 @@ void LineLog::RunBatch(bool stopping) {
     return;
   }
   batch_.clear();
-  if (options_.sync == LineSync::kNever) failing_ = false;
+  if (options_.sync == LineSync::kNever) NoteWorking();
   if (options_.sync == LineSync::kInterval) SyncLater();
   const base::MutexLock lock(mutex_);
   counters_.written += std::exchange(taken_, 0);
@@ -168,8 +168,13 @@ bool LineLog::Take() {
 absl::Status LineLog::Sync() {
   CAIRN_RETURN_IF_ERROR(sink_->Sync());
   unsynced_ = false;
-  failing_ = false;
+  NoteWorking();
   return absl::OkStatus();
+}
+
+void LineLog::NoteWorking() {
+  if (failing_ && options_.on_recovery) options_.on_recovery();
+  failing_ = false;
 }
 
 void LineLog::SyncLater() {

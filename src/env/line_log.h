@@ -40,6 +40,8 @@ struct LineLogOptions {
   std::function<void(int64_t time_ms, uint64_t count, std::string& text)> append_dropped;
   // Told of the first failure, and again of the first after the sink worked. Runs on the executor.
   std::function<void(absl::Status)> on_error;
+  // Called when the sink works again after a failure. Runs on the executor.
+  std::function<void()> on_recovery = {};
 };
 
 // Add, Reopen and the counters are thread-safe. Ends with Stop.
@@ -98,6 +100,7 @@ class LineLog {
   absl::Status Sync();
   void SyncLater();
   void Failed(const absl::Status& status);
+  void NoteWorking();
   void Finish(absl::AnyInvocable<void()> done);
 
   Executor& executor_;

@@ -50,8 +50,8 @@ void Shorten(std::string& text) {
 
 absl::StatusOr<std::unique_ptr<AuditLog>> AuditLog::Open(env::FileSystem& fs,
                                                          env::Executor& executor,
-                                                         AuditLogOptions options,
-                                                         OnError on_error) {
+                                                         AuditLogOptions options, OnError on_error,
+                                                         std::function<void()> on_recovery) {
   if (options.path.empty()) return absl::InvalidArgumentError("an audit log needs a path");
   if (options.max_queued == 0) {
     return absl::InvalidArgumentError("the audit log queue must hold at least one record");
@@ -62,7 +62,8 @@ absl::StatusOr<std::unique_ptr<AuditLog>> AuditLog::Open(env::FileSystem& fs,
                                                 {.max_queued = options.max_queued,
                                                  .sync = options.sync,
                                                  .append_dropped = AppendDropped,
-                                                 .on_error = std::move(on_error)}));
+                                                 .on_error = std::move(on_error),
+                                                 .on_recovery = std::move(on_recovery)}));
 }
 
 void AuditLog::Record(AuditRecord record) {

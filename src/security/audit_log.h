@@ -68,7 +68,8 @@ class AuditLog {
   // system.
   static absl::StatusOr<std::unique_ptr<AuditLog>> Open(env::FileSystem& fs,
                                                         env::Executor& executor,
-                                                        AuditLogOptions options, OnError on_error);
+                                                        AuditLogOptions options, OnError on_error,
+                                                        std::function<void()> on_recovery = {});
 
   // After the `done` of Stop has begun, or when the executor runs no more tasks.
   ~AuditLog() = default;
