@@ -312,6 +312,13 @@ groups:
         annotations:
           summary: "a compacted topic on {{ $labels.instance }} has waited for {{ $value | humanizeDuration }} to be compacted"
           runbook: docs/ops/runbook.md#cairncompactionbehind
+      - alert: CairnDutyNotDone
+        expr: cairn_duty_age_seconds{of="problem"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "the background duty {{ $labels.duty }} of {{ $labels.instance }} keeps failing or is overdue"
+          runbook: docs/ops/runbook.md#cairndutynotdone
       - alert: CairnRetentionWaits
         expr: cairn_retention_waiting_seconds > 300
         labels: { severity: warning }

@@ -54,6 +54,9 @@ class BaseWriter : public std::enable_shared_from_this<BaseWriter> {
   // Does the task that is due; then calls `done` with its result. One call at a time.
   void Work(const Facts& facts, absl::AnyInvocable<void(absl::Status)> done);
 
+  // True while IsDue is false only because a task is running, or has failed recently.
+  bool is_waiting() const { return done_ != nullptr || NowMs() < next_try_ms_; }
+
   // Abandons a base that is being written.
   void Stop() { stopped_ = true; }
 

@@ -277,6 +277,7 @@ void ChainRetention::SelectExpired(const std::vector<env::ObjectInfo>& candidate
                then(absl::OkStatus());
              });
   };
+  // An unreadable object ends the batch. It is reported when it has become the oldest.
   RequestEach(candidates.size(), examine,
               [self, summaries, candidates, policy](const absl::Status& /*reason*/) {
                 Expired expired = self->OldestOnly();

@@ -66,6 +66,8 @@ class ChainRetention : public std::enable_shared_from_this<ChainRetention> {
   void Work(const log::RetentionPolicy& policy, const LogExtent& extent,
             absl::AnyInvocable<void(absl::Status)> done);
 
+  // True while IsDue is false only because a step is running, or the next one is delayed.
+  bool is_waiting() const { return busy_ || NowMs() < not_before_ms_; }
   uint64_t removed() const { return removed_; }
   // The error of the last deletion, or OK if none is failing.
   const absl::Status& removal() const { return removal_; }

@@ -56,6 +56,7 @@ void GetObjects(env::ObjectStore& store, std::vector<env::ObjectInfo> objects,
               then((*results)[i].status());
             });
       },
+      // Each result has its own status.
       [results, then = std::move(done)](const absl::Status& /*first_error*/) mutable {
         if (!results->front().ok()) return then(results->front().status());
         std::vector<std::string> contents;

@@ -1,6 +1,6 @@
 cairn_layer(broker JOINS archive
   SOURCES bad_records.cc batch_rules.cc chain_cut.cc chain_link.cc compaction_settings.cc data_directory.cc forgotten_producers.cc partition.cc partition_read.cc producer_snapshot.cc producer_states.cc
-          producer_states_codec.cc replica_host.cc replica_table.cc replica_store.cc shard_partition.cc shard_produce.cc shard_producer_upkeep.cc shard_reads.cc shard_recovery.cc state_log.cc topic.cc producer_trail.cc
+          producer_states_codec.cc replica_host.cc replica_table.cc replica_store.cc shard_partition.cc shard_produce.cc shard_producer_upkeep.cc shard_reads.cc shard_recovery.cc shard_retention.cc state_log.cc topic.cc producer_trail.cc
           internal_topic.cc journal_recovery.cc schema_checks.cc schema_topic.cc shard_transactions.cc transaction_states.cc topic_config_table.cc topic_configs.cc waiting_readers.cc
   DEPENDS cairn::archive cairn::consensus cairn::kafka cairn::log cairn::env cairn::base cairn::json)
 cairn_test(broker

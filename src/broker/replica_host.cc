@@ -66,6 +66,7 @@ ReplicaHost::ReplicaHost(Dependencies dependencies, const BrokerOptions& options
              counters_.raft.changes),
       heartbeats_(*dependencies_.clock, *dependencies_.peers, timeouts,
                   dependencies_.random->Next()) {
+  counters_.raft.duties = dependencies_.duties;
   tail_caches_.resize(std::clamp<size_t>(options_.tail_cache_bytes / kMinTailCacheBytes, 1,
                                          dependencies_.shards.size()));
   for (auto& cache : tail_caches_)
@@ -125,6 +126,14 @@ consensus::GroupCommit& ReplicaHost::group_commit(GroupId group) {
   return ShardOf(group).group_commit;
 }
 
+// The replicas of a large new topic would use up the floor.
+absl::Status ReplicaHost::CheckRoomFor(GroupId group) const {
+  const uint64_t usable_bytes =
+      counters_.raft.reserve.UsableBytes(*dependencies_.fs, options_.data_dir);
+  if (usable_bytes >= consensus::kReservedFromGroupsBytes || Holds(group)) return absl::OkStatus();
+  return absl::ResourceExhaustedError("the disk is full, and has no space for a new replica");
+}
+
 std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, NodeId self) {
   Shard& shard = ShardOf(spec.group);
   auto hosted = std::make_shared<HostedReplica>();
@@ -133,6 +142,11 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
   hosted->opened_ms = dependencies_.clock->MonotonicNs() / 1'000'000;
   hosted->status = spec.may_open;
   if (!hosted->status.ok()) return hosted;
+  hosted->status = CheckRoomFor(spec.group);
+  if (!hosted->status.ok()) {
+    counters_.raft.no_space = true;
+    return hosted;
+  }
   log::RecoveryReport report;
   const size_t cache = consensus::SpreadOf(spec.group) % shards_.size() % tail_caches_.size();
   auto opened = store_.Open(spec, tail_caches_[cache], report);
@@ -171,6 +185,7 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
   partition.write_shares = write_shares_.get();
   partition.schemas = &schemas_;
   partition.topic = spec.topic.name;
+  partition.partition = spec.partition;
   partition.group = spec.group;
   partition.tracer = dependencies_.tracer;
   partition.deleted_before = spec.deleted_before;
@@ -180,6 +195,9 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
   }
   if (dependencies_.admit_append && !IsInternal(spec.topic)) {
     partition.admit_append = std::bind_front(dependencies_.admit_append, spec.topic.name);
+  }
+  if (dependencies_.on_excess) {
+    partition.on_excess = std::bind_front(dependencies_.on_excess, spec.group);
   }
   partition.on_leader = [on_leader = dependencies_.on_leader, group = spec.group](NodeId leader) {
     if (on_leader) on_leader(group, leader);
@@ -211,7 +229,7 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
                                       .self = self,
                                       .timeouts = timeouts_,
                                       .keep_free_bytes = is_internal
-                                                             ? consensus::kLastReservedBytes
+                                                             ? consensus::kReservedFromGroupsBytes
                                                              : consensus::kReservedFreeBytes},
       std::move(opened->log), *std::move(opened->state), *hosted->partition);
   hosted->partition->SetReplica(hosted->replica);
@@ -223,6 +241,7 @@ void ReplicaHost::Open(const ReplicaSpec& spec, NodeId self) {
   std::shared_ptr<HostedReplica> hosted = OpenNow(spec, self);
   replicas_.Set(spec.group, hosted);
   if (hosted->replica != nullptr) {
+    counters_.raft.reserve.AddReplica();
     hosted->loop->Post([hosted] { hosted->replica->Start(); });
   }
 }
@@ -247,6 +266,7 @@ void ReplicaHost::Close(GroupId group, const absl::Status& reason,
     while (!closing_.empty() && closing_.front().expired()) closing_.pop_front();
     closing_.emplace_back(hosted);
   }
+  if (hosted != nullptr && hosted->replica != nullptr) counters_.raft.reserve.RemoveReplica();
   env::Executor& on = opener(group);
   if (hosted == nullptr || hosted->partition == nullptr) return on.Post(std::move(done));
   // A log that could not be closed cleanly is recovered when it is opened.
@@ -306,8 +326,9 @@ uint64_t ReplicaHost::tail_cache_bytes() const {
 
 bool ReplicaHost::disk_full() const {
   if (!counters_.raft.no_space) return false;
-  const auto free = dependencies_.fs->FreeBytes(options_.data_dir);
-  return free.ok() && *free < consensus::kReservedFreeBytes;
+  const consensus::DiskReserve& reserve = counters_.raft.reserve;
+  const uint64_t needed_bytes = reserve.NeededBytes(dependencies_.clock->MonotonicNs() / 1'000'000);
+  return reserve.UsableBytes(*dependencies_.fs, options_.data_dir) < needed_bytes;
 }
 
 BrokerStats ReplicaHost::stats() const {

@@ -105,6 +105,9 @@ class ReplicaHost {
     std::function<absl::Status(std::string_view topic, const log::Batch& batch)> admit_append = {};
     // The same, and only while a recovery leaves the partition one voter.
     std::function<absl::Status(GroupId group)> admit_on_one_disk = {};
+    // Told on a shard's loop that a whole segment of a log exceeds its topic's size limit.
+    std::function<void(GroupId group)> on_excess = {};
+    std::shared_ptr<telemetry::DutyTable> duties = nullptr;
   };
 
   ReplicaHost(Dependencies dependencies, const BrokerOptions& options,
@@ -200,6 +203,7 @@ class ReplicaHost {
   };
 
   Shard& ShardOf(GroupId group) const;
+  absl::Status CheckRoomFor(GroupId group) const;
   std::shared_ptr<HostedReplica> OpenNow(const ReplicaSpec& spec, NodeId self);
   void StartJournal();
 

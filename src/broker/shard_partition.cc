@@ -1,11 +1,11 @@
-// ShardPartition: settings, retention and shutdown. shard_produce.cc has the write
-// path, and shard_reads.cc the read path.
+// ShardPartition: settings and shutdown. shard_produce.cc has the write path, shard_reads.cc the
+// read path, and shard_retention.cc the removal of old records.
 #include "broker/shard_partition.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "base/status_macros.h"
+#include "base/strings.h"
 #include "broker/compaction_settings.h"
 #include "broker/producer_snapshot.h"
 #include "env/ownership.h"
@@ -13,11 +13,17 @@
 namespace cairn::broker {
 namespace {
 
+constexpr int64_t kLimitsRetryNs = 1'000'000'000;
+
 // Drops the texts, which BatchRules and segment_ms have taken in.
 TopicSettings WithoutKept(TopicSettings settings, GroupId group) {
   settings.segment_ms = RollAfterMs(settings, group);
   settings.kept.clear();
   return settings;
+}
+
+std::string PartitionSubject(const ShardPartition::Dependencies& of) {
+  return base::StrCat("partition ", of.topic, "/", of.partition.value());
 }
 
 }  // namespace
@@ -34,7 +40,12 @@ ShardPartition::ShardPartition(Dependencies dependencies, TopicSettings settings
       transactions_(std::move(producers.transactions)),
       states_end_(producers.end),
       snapshot_end_(producers.end),
-      counted_offset_(producers.end) {
+      counted_offset_(producers.end),
+      trim_duty_(dependencies_.counters->raft.duties, telemetry::Duty::kRetention,
+                 PartitionSubject(dependencies_)),
+      snapshot_duty_(dependencies_.counters->raft.duties, telemetry::Duty::kSnapshots,
+                     "the producers of " + PartitionSubject(dependencies_)) {
+  WatchSizeLimit(this->settings());
   for (const log::EntryHeader& header : producers.batches) {
     states_.Note(header);
     uncommitted_.push_back(header);
@@ -122,72 +133,28 @@ void ShardPartition::ChangeSettings(TopicSettings changed) {
     may_lack_records_ = MayLackRecords(settings);
   }
   dependencies_.loop->Post([self = shared_from_this(), settings] {
-    self->replica_->RunOnLog(
-        [settings](log::Log& log) {
-          log.SetLimits(static_cast<uint64_t>(settings.segment_bytes), settings.segment_ms);
-          return absl::OkStatus();
-        },
-        [](const absl::Status&) {});
+    // Records that a failing disk has kept must not be removed by settings that no longer apply.
+    self->trim_.expired_before = Offset();
+    self->WatchSizeLimit(settings);
+    self->ApplySegmentLimits();
   });
 }
 
-void ShardPartition::DeleteBefore(Offset offset) {
-  uint64_t before = deleted_before_.load(std::memory_order_relaxed);
-  while (before < offset.value() &&
-         !deleted_before_.compare_exchange_weak(before, offset.value())) {
-  }
-  if (before < offset.value()) RemoveDeleted();
-}
-
-// A committed deletion needs no confirmation.
-void ShardPartition::RemoveDeleted() {
-  ApplyRetention({.deleted_before = deleted_before()}, Offset(UINT64_MAX));
-}
-
-void ShardPartition::ChooseExpired(const log::RetentionPolicy& policy,
-                                   absl::AnyInvocable<void(Offset)> done) {
-  dependencies_.loop->Post([self = shared_from_this(), policy, then = std::move(done)]() mutable {
-    if (!self->CheckOpen().ok()) return then(Offset());
-    self->ExpireProducers();
-    const Offset first = self->replica_->log()->first().offset;
-    if (self->has_transactions()) self->ForgetAbortedBefore(first);
-    if (self->deleted_before() > first) self->RemoveDeleted();
-    const auto chosen = std::make_shared<Offset>();  // by the log's writer
-    self->replica_->RunOnLog(
-        [policy, chosen, limit = self->high_watermark()](log::Log& log) {
-          CAIRN_RETURN_IF_ERROR(log.ApplyRetention(policy, Offset()));  // only rolls
-          if (const Offset start = log.RetentionStart(policy, limit); start > log.start_offset())
-            *chosen = start;
-          return absl::OkStatus();
-        },
-        // After a failure nothing is chosen, and the next pass tries again.
-        [chosen, answer = std::move(then)](const absl::Status&) mutable { answer(*chosen); });
-  });
-}
-
-void ShardPartition::ApplyRetention(const log::RetentionPolicy& policy, Offset below) {
-  dependencies_.loop->Post([self = shared_from_this(), policy, below] {
-    if (!self->CheckOpen().ok()) return;
-    const Offset limit = std::min(below, self->high_watermark());
-    // The producer states depend on the batches after the snapshot. Retention removes those only
-    // after a newer snapshot.
-    auto more = std::make_shared<bool>(false);
-    self->replica_->RunOnLog(
-        [policy, limit, more, covered = std::min(limit, self->snapshot_end_)](log::Log& log) {
-          CAIRN_RETURN_IF_ERROR(log.ApplyRetention(policy, covered));
-          *more = log.RetentionStart(policy, limit) > log.start_offset();
-          return absl::OkStatus();
-        },
-        // After a failure the log is unchanged, or has failed and the replica notices. The next
-        // round tries again.
-        [self, policy, limit, more](const absl::Status&) {
-          if (!*more || !self->CheckOpen().ok()) return;
-          self->SaveProducers();
-          self->replica_->RunOnLog(
-              [policy, limit](log::Log& log) { return log.ApplyRetention(policy, limit); },
-              [](const absl::Status&) {});
+// A closed log rejects the change, and is opened again with its old limits.
+void ShardPartition::ApplySegmentLimits() {
+  if (!CheckOpen().ok()) return;
+  const TopicSettings now = settings();
+  replica_->RunOnLog(
+      [bytes = static_cast<uint64_t>(now.segment_bytes), ms = now.segment_ms](log::Log& log) {
+        log.SetLimits(bytes, ms);
+        return absl::OkStatus();
+      },
+      [self = shared_from_this()](const absl::Status& status) {
+        if (status.ok()) return;
+        self->dependencies_.loop->PostAfter(kLimitsRetryNs, [weak = std::weak_ptr(self)] {
+          if (const auto partition = weak.lock()) partition->ApplySegmentLimits();
         });
-  });
+      });
 }
 
 void ShardPartition::DropWaiting() {
@@ -216,10 +183,11 @@ void ShardPartition::Stop(absl::Status reason, absl::AnyInvocable<void(absl::Sta
     self->ReleaseHeld(reason);
     self->PlaceGathered();
     self->CountProducerBytes(0);
+    self->trim_duty_.Cancel();
+    self->snapshot_duty_.Cancel();
     const bool saves = self->bytes_since_snapshot_ > 0 && self->transactions_.complete();
     self->replica_->Stop(
-        saves ? self->SnapshotProducers(std::max(self->high_watermark(), self->states_end_))
-              : nullptr,
+        saves ? self->SnapshotProducersUnlessFull(self->committed_end()) : nullptr,
         [self, done = std::move(done)](absl::Status status) mutable { done(std::move(status)); });
   });
 }

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/lazy_deque.h"
 #include "base/mutex.h"
 #include "base/shared_pool.h"
@@ -31,6 +32,7 @@
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/file_system.h"
+#include "telemetry/duties.h"
 #include "telemetry/tracer.h"
 
 namespace cairn::broker {
@@ -57,10 +59,13 @@ class ShardPartition final : public Partition,
     // For a topic that validates schema IDs.
     const SchemaAuthoritySlot* schemas = nullptr;
     std::string topic = {};
+    PartitionId partition = {};
     GroupId group = {};
     Offset gap_end = {};  // as consensus::CoreState's
     // May reject a new batch while a recovery leaves the partition one voter. May be empty.
     std::function<absl::Status()> admit_on_one_disk = {};
+    // Called on the loop when a whole segment exceeds the topic's size limit. May be empty.
+    std::function<void()> on_excess = {};
   };
 
   // `producers` holds the states from the replica's log. Its batches count as committed only when
@@ -135,12 +140,12 @@ class ShardPartition final : public Partition,
   // records soon. An offset below an earlier one changes nothing. Any thread.
   void DeleteBefore(Offset offset);
   Offset deleted_before() const { return Offset(deleted_before_.load(std::memory_order_acquire)); }
-  // Rolls the log if that is due, and removes deleted records. `done` then gets the offset before
-  // which `policy` lets records expire, or 0 if none does. It runs on the loop. Any thread.
+  // Begins a roll that is due, and the removal of deleted records. `done` gets the offset before
+  // which `policy` lets further records expire, or 0 if none does. It runs on the loop. Any thread.
   void ChooseExpired(const log::RetentionPolicy& policy, absl::AnyInvocable<void(Offset)> done);
-  // Removes the committed records before `below` that expire under `policy`. The caller has
-  // confirmed the policy after it chose `below` (docs/adr/0062). Any thread.
-  void ApplyRetention(const log::RetentionPolicy& policy, Offset below);
+  // Removes the committed records before `offset`, and rolls the log if `policy` asks for that. The
+  // caller has confirmed the policy after it chose the offset (docs/adr/0062). Any thread.
+  void TrimBefore(Offset offset, const log::RetentionPolicy& policy);
   // Answers all accepted requests, refuses new ones with `reason`, and closes the log. `done` then
   // runs on the loop. Call it once, from any thread.
   void Stop(absl::Status reason, absl::AnyInvocable<void(absl::Status)> done);
@@ -162,7 +167,19 @@ class ShardPartition final : public Partition,
   void OnLeader(NodeId leader) override;
 
  private:
-  void RemoveDeleted();
+  // The target of the removal of old records, and the job that works towards it.
+  struct Trim {
+    Offset expired_before;  // confirmed; deleted_before() is the other part of the target
+    Offset roll_before;     // for Log::SealBefore; 0: no roll is due
+    Offset attempted_before;
+    bool is_running = false;
+    bool has_timer = false;
+    int64_t not_before_ns = 0;  // unless more records have expired
+    base::Backoff retry_ns{1'000'000'000, 8'000'000'000};
+    int64_t size_limit_bytes = -1;  // -1: none
+    uint64_t size_check_bytes = 0;  // committed between two checks of that limit
+    uint64_t unchecked_bytes = 0;
+  };
 
   // The result of the proof that this node leads. Empty until the answer arrives.
   using Proof = std::shared_ptr<std::optional<absl::Status>>;
@@ -199,6 +216,7 @@ class ShardPartition final : public Partition,
   absl::Status CheckSchemas(std::vector<SchemaUse> uses, Request& request);
   BatchRules batch_rules() const;  // any thread
   TopicSettings settings() const;  // any thread
+  void ApplySegmentLimits();
   // The readable range of the log.
   FetchResult Bounds(Isolation isolation = Isolation::kUncommitted) const;
   absl::Status OffsetOutOfRange(Offset asked) const;
@@ -233,9 +251,23 @@ class ShardPartition final : public Partition,
   absl::Status WithLossHint(absl::Status error) const;
   absl::StatusOr<Offset> ProposeGap(std::vector<log::Batch> markers);
 
+  // ---- in shard_retention.cc ----
+  void RequestRoll(log::RetentionPolicy policy);
+  // Starts a job if the log has not reached the target, and none is running.
+  void ContinueTrim();
+  void ContinueTrimAfter(int64_t pause_ns);
+  void StartTrim(Offset before);
+  void OnTrimmed(const absl::Status& status);
+  void WatchSizeLimit(const TopicSettings& settings);
+  void CheckSizeWhenDue();
+
   // ---- in shard_producer_upkeep.cc ----
   consensus::Replica::LogOperation SnapshotProducers(Offset end);
+  // The same, for a snapshot that only shortens the next start. Errors: also RESOURCE_EXHAUSTED
+  // while the disk is full.
+  consensus::Replica::LogOperation SnapshotProducersUnlessFull(Offset end);
   void SaveProducers();
+  void SaveProducersAfter(int64_t delay_ns);
   void SaveProducersWhenDue();
   void ExpireProducers();
   void CountProducerBytes(size_t bytes);
@@ -289,6 +321,9 @@ class ShardPartition final : public Partition,
   size_t snapshot_bytes_ = 0;  // of the last one
   bool snapshot_planned_ = false;
   size_t counted_producer_bytes_ = 0;  // in the node's counters
+  Trim trim_;
+  telemetry::DutyItem trim_duty_;
+  telemetry::DutyItem snapshot_duty_;
 };
 
 }  // namespace cairn::broker

@@ -301,6 +301,7 @@ void ShardPartition::OnCommitted(Offset high_watermark) {
   while (!uncommitted_.empty() && uncommitted_.front().end_offset() <= high_watermark) {
     const log::EntryHeader& header = uncommitted_.front();
     bytes_since_snapshot_ += log::kEntryHeaderBytes + header.body_bytes;
+    trim_.unchecked_bytes += log::kEntryHeaderBytes + header.body_bytes;
     if (header.base_offset >= counted_offset_) {
       counters.records_appended.fetch_add(header.record_count, std::memory_order_relaxed);
       counters.bytes_appended.fetch_add(header.body_bytes, std::memory_order_relaxed);
@@ -320,6 +321,7 @@ void ShardPartition::OnCommitted(Offset high_watermark) {
   readers_.Wake(high_watermark);
   committed_readers_.Wake(stable_end());
   SaveProducersWhenDue();
+  CheckSizeWhenDue();
 }
 
 void ShardPartition::OnAppended(std::span<const log::Entry> batches) {

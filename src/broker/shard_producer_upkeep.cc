@@ -36,30 +36,49 @@ consensus::Replica::LogOperation ShardPartition::SnapshotProducers(Offset end) {
   };
 }
 
+consensus::Replica::LogOperation ShardPartition::SnapshotProducersUnlessFull(Offset end) {
+  return [fs = dependencies_.fs, &reserve = dependencies_.counters->raft.reserve,
+          save = SnapshotProducers(end)](log::Log& log) mutable {
+    const bool is_full = reserve.IsFull(*fs, log.options().directory);
+    return is_full ? absl::ResourceExhaustedError("the disk is full") : save(log);
+  };
+}
+
 void ShardPartition::SaveProducers() {
-  if (bytes_since_snapshot_ == 0 || !transactions_.complete()) return;
+  if (bytes_since_snapshot_ == 0 || !transactions_.complete()) return snapshot_duty_.Cancel();
   bytes_since_snapshot_ = 0;
-  const Offset end = std::max(high_watermark(), states_end_);
-  // A failure only makes a restart replay more. The next occasion tries again.
-  replica_->RunOnLog(SnapshotProducers(end),
-                     [self = shared_from_this(), end](const absl::Status& status) {
-                       if (status.ok()) {
-                         self->snapshot_end_ = end;
-                       } else {
-                         ++self->bytes_since_snapshot_;
-                       }
-                     });
+  const Offset end = committed_end();
+
+  snapshot_duty_.MarkDue();
+  auto done = [self = shared_from_this(), end](const absl::Status& status) {
+    if (status.ok()) {
+      self->snapshot_end_ = std::max(self->snapshot_end_, end);
+      return self->snapshot_duty_.Report(status);
+    }
+    ++self->bytes_since_snapshot_;
+    // A full disk is a problem of its own, and later records cause another attempt.
+    const bool is_given_up = absl::IsResourceExhausted(status) || !self->CheckOpen().ok();
+    if (is_given_up) return self->snapshot_duty_.Cancel();
+    self->snapshot_duty_.Report(status);
+    if (!self->snapshot_planned_) self->SaveProducersAfter(kSnapshotDelayNs);
+  };
+  replica_->RunOnLog(SnapshotProducersUnlessFull(end), std::move(done));
 }
 
 void ShardPartition::SaveProducersWhenDue() {
   if (bytes_since_snapshot_ >= kSnapshotIntervalBytes) return SaveProducers();
   const uint64_t least_bytes =
       std::max(kLeastSnapshotGainBytes, kSnapshotGainFactor * snapshot_bytes_);
-  if (bytes_since_snapshot_ < least_bytes || std::exchange(snapshot_planned_, true)) return;
+  if (bytes_since_snapshot_ < least_bytes || snapshot_planned_) return;
   const int64_t now_ns = dependencies_.clock->MonotonicNs();
   const int64_t turn_ns =
       TakeSnapshotTurn(dependencies_.counters->next_snapshot_ns, now_ns + kSnapshotDelayNs);
-  dependencies_.loop->PostAfter(turn_ns - now_ns, [weak = weak_from_this()] {
+  SaveProducersAfter(turn_ns - now_ns);
+}
+
+void ShardPartition::SaveProducersAfter(int64_t delay_ns) {
+  snapshot_planned_ = true;
+  dependencies_.loop->PostAfter(delay_ns, [weak = weak_from_this()] {
     const auto self = weak.lock();
     if (self == nullptr || !self->CheckOpen().ok()) return;
     self->snapshot_planned_ = false;

@@ -17,7 +17,7 @@ cairn_layer(cluster
        plan/loss_plan.cc plan/move.cc plan/node_fitness.cc node/tenants.cc plan/group_settings.cc plan/quota.cc plan/tenant_commands.cc
        plan/reconcile.cc plan/reconcile_leaders.cc plan/reconcile_nodes.cc plan/reconcile_replicas.cc plan/wait_list.cc
        plan/disk_space.cc plan/partition_totals.cc plan/reconcile_quorums.cc plan/recovery_commands.cc plan/voter_notes.cc
-       node/first_copies.cc upkeep/group_keeper.cc
+       node/duty_reporter.cc node/first_copies.cc upkeep/group_keeper.cc
        plan/stop_check.cc plan/user_commands.cc plan/validate.cc replicas/recovery.cc replicas/retention.cc upkeep/clock_watch.cc
        upkeep/disk_watch.cc upkeep/projected_metadata.cc upkeep/led_groups.cc upkeep/shortages.cc upkeep/supervisor.cc upkeep/supervisor_contacts.cc upkeep/supervisor_groups.cc
   DEPENDS cairn::archive cairn::broker cairn::consensus cairn::gossip cairn::kafka cairn::security cairn::base cairn::json)

@@ -56,6 +56,7 @@ class AsioDatagramSocket final : public DatagramSocket {
 
   void Send(const std::string& to, std::string_view bytes) override {
     if (state_->closed) return;
+    // A datagram to a malformed address is lost, as one to an unreachable address is.
     const absl::StatusOr<HostPort> parts = ParseHostPort(to);
     if (!parts.ok()) return;
     error_code error;

@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "base/debug_check.h"
+#include "base/gather.h"
 #include "env/ownership.h"
+#include "groups/group_errors.h"
 #include "groups/share/queue_report.h"
 
 namespace cairn::groups {
@@ -91,6 +93,7 @@ void Coordinator::End(ErrorCode error) {
   if (std::exchange(state_, State::kEnded) == State::kEnded) return;
   ended_with_ = error;
   scope_.Stop();
+  expiry_duty_.Cancel();
   for (const auto& [id, live] : live_) {
     dependencies_.executor.Cancel(live->timer);
     live->group->Dismiss(error);
@@ -319,20 +322,39 @@ void Coordinator::Expire() {
   for (const auto& [id, entry] : table_.entries()) {
     if (auto expiry = FindExpiry(id)) chosen.push_back(*std::move(expiry));
   }
-  if (chosen.empty() || std::exchange(is_expiring_, true)) return;
+  if (chosen.empty()) return expiry_duty_.Report(absl::OkStatus());
+  if (is_expiring_) return;
+  is_expiring_ = true;
+  expiry_duty_.MarkDue();
   dependencies_.topics.Confirm(scope_.Bind([this, all = std::move(chosen)](int64_t version) {
     is_expiring_ = false;
-    if (dependencies_.topics.version() < version) return;
-    for (const Expiry& expiry : all) {
-      if (FindExpiry(expiry.group) != expiry) continue;
-      GoneRecord gone{.group = expiry.group};
-      for (const auto& [topic, partition, id] : expiry.offsets)
-        gone.offsets.push_back({.topic = topic, .partition = partition});
-      const auto retried_by_next_pass = [](ErrorCode /*error*/) {};
-      gone.offsets.empty() ? Forget(expiry.group, {}, retried_by_next_pass)
-                           : Write({Encode(gone)}, retried_by_next_pass);
+    if (dependencies_.topics.version() < version) {
+      return expiry_duty_.Report(absl::UnavailableError("this node's metadata is behind"));
     }
+    RemoveExpired(all);
   }));
+}
+
+void Coordinator::RemoveExpired(const std::vector<Expiry>& chosen) {
+  const base::Gather<absl::Status> removals(
+      scope_.Guard([this](const absl::Status& status) { expiry_duty_.Report(status); }));
+  for (const Expiry& expiry : chosen) {
+    if (FindExpiry(expiry.group) != expiry) continue;
+    auto done = removals.Part([group = expiry.group](absl::Status& all, ErrorCode error) {
+      // A group with offsets in an open transaction is still in use.
+      if (error != ErrorCode::kNonEmptyGroup) all.Update(StatusOf(error, group));
+    });
+
+    if (expiry.offsets.empty()) {
+      Forget(expiry.group, {}, std::move(done));
+      continue;
+    }
+    GoneRecord gone{.group = expiry.group};
+    for (const auto& [topic, partition, id] : expiry.offsets) {
+      gone.offsets.push_back({.topic = topic, .partition = partition});
+    }
+    Write({Encode(gone)}, std::move(done));
+  }
 }
 
 // ---- the log ----

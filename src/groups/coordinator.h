@@ -33,6 +33,7 @@
 #include "groups/group_table.h"
 #include "groups/limits.h"
 #include "security/access.h"
+#include "telemetry/duties.h"
 
 namespace cairn::groups {
 
@@ -74,6 +75,7 @@ class Coordinator final : public GroupStore,
     // True if every node knows the tags of release 0.5 in the records. Empty: they do.
     std::function<bool()> may_write_tags = {};
     Coordinators* coordinators = nullptr;  // of this node; share groups require it
+    std::shared_ptr<telemetry::DutyTable> duties = nullptr;
   };
   using Task = absl::AnyInvocable<void(Coordinator* coordinator, ErrorCode error)>;
   using Done = absl::AnyInvocable<void(ErrorCode error)>;
@@ -209,12 +211,15 @@ class Coordinator final : public GroupStore,
   };
   std::optional<Expiry> FindExpiry(const std::string& group) const;
   void Expire();
+  void RemoveExpired(const std::vector<Expiry>& chosen);
 
   const Dependencies dependencies_;
   const CoordinatorOptions options_;
   const LeadsRecord leads_;
   State state_ = State::kLoading;
   bool is_expiring_ = false;
+  telemetry::DutyItem expiry_duty_{dependencies_.duties, telemetry::Duty::kGroupExpiry,
+                                   "unused groups and offsets"};
   ErrorCode ended_with_ = ErrorCode::kNone;
   std::vector<Task> waiting_;  // until the log is read
   env::Scope scope_{dependencies_.executor};

@@ -80,7 +80,8 @@ Coordinators::Definition DefineGroupsTopic(const Coordinators::Dependencies& fro
                                   .admit_group = admit_group,
                                   .pools = &tenants.pools(),
                                   .may_write_tags = may_write_tags,
-                                  .coordinators = all},
+                                  .coordinators = all,
+                                  .duties = from.node.duties()},
         options, std::move(log), LeadsRecord{.node = from.node.id().value(), .term = term.value()});
   };
   return {.routing = {.topic = kGroupsTopic,

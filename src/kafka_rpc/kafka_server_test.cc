@@ -392,7 +392,7 @@ TEST_F(KafkaServerTest, ATermWhoseRecordsAreGoneEndsWhereTheOthersBegin) {
   client.Call<kafka::ProduceResponse>(ProduceOf("orders", BatchOf({"c"})), 7);
   const GroupId group = node_->metadata()->metadata.FindTopic("orders")->group(0);
   const auto partition = node_->host().Find(group)->partition;
-  partition->ApplyRetention({.bytes = 0}, Offset(2));
+  partition->TrimBefore(Offset(2), {});
   Await([&] { return partition->log_start() == Offset(2); });
 
   kafka::OffsetForLeaderEpochRequest request;

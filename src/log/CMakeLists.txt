@@ -1,5 +1,5 @@
 cairn_layer(log EXCEPTIONS
-  SOURCES aborted_transactions.cc transaction_marker.cc batch_thinning.cc compression.cc damage.cc entry.cc entry_run.cc index_cache.cc key_offsets.cc log.cc log_cleaning.cc log_open.cc log_read.cc log_repair.cc log_start.cc portable_frames.cc records.cc record_time.cc
+  SOURCES aborted_transactions.cc transaction_marker.cc batch_thinning.cc compression.cc damage.cc entry.cc entry_run.cc index_cache.cc key_offsets.cc log.cc log_cleaning.cc log_open.cc log_read.cc log_repair.cc log_retention.cc log_start.cc portable_frames.cc records.cc record_time.cc
           segment.cc segment_read.cc segment_recovery.cc segment_repair.cc sparse_index.cc store_header.cc
           journal.cc journal_format.cc journal_replay.cc journal_ring.cc journal_scan.cc log_syncer.cc
           store_scanner.cc tail_cache.cc gzip.cc snappy_codec.cc

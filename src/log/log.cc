@@ -94,6 +94,7 @@ absl::Status Log::CheckWritable() {
 
 void Log::SetLimits(uint64_t segment_bytes, int64_t segment_ms) {
   const env::ExclusiveUse writer(this);
+  const base::MutexLock lock(mutex_);
   options_.segment_bytes = std::clamp(segment_bytes, kMinSegmentBytes, kMaxSegmentBytes);
   options_.segment_ms = segment_ms;
 }
@@ -147,19 +148,6 @@ bool Log::IsActiveOlderThan(int64_t age_ms) const {
   return clock_.WallMs() - active_->header().created_ms >= age_ms;
 }
 
-// Only whole segments are deleted, and never the last one: a log that is smaller than a segment
-// would keep all it has for as long as segment_ms.
-bool Log::OutgrowsRetention(const RetentionPolicy& policy) const {
-  const Offset base = active_->base_offset();
-  const uint64_t records = active_->end_offset() - base;
-  if (records == 0) return false;
-  // Half of them: then rolls are rare, and the deleted records go before as many new ones have
-  // come.
-  if (policy.deleted_before > base && policy.deleted_before - base >= records / 2) return true;
-  return (policy.ms >= 0 && IsActiveOlderThan(policy.ms)) ||
-         (policy.bytes > 0 && active_->size_bytes() >= static_cast<uint64_t>(policy.bytes));
-}
-
 absl::StatusOr<std::shared_ptr<Segment>> Log::CreateSegment(Offset base_offset, Index base_index,
                                                             Term base_term) {
   auto created = Segment::Create(fs_, options_.directory,
@@ -194,10 +182,12 @@ absl::Status Log::Roll() {
 }
 
 absl::Status Log::WriteRuns(std::span<const Entry> entries, Rolls rolls) {
-  const bool may_roll = rolls == Rolls::kWhenDue;
-  const uint64_t max_bytes = may_roll ? options_.segment_bytes : kMaxSegmentBytes;
+  const uint64_t max_bytes = rolls == Rolls::kWhenDue ? options_.segment_bytes : kMaxSegmentBytes;
   while (!entries.empty()) {
-    if (may_roll && NeedsRoll(entries.front().size_bytes())) CAIRN_RETURN_IF_ERROR(Roll());
+    const uint64_t next_bytes = entries.front().size_bytes();
+    const bool is_forced = MustRoll() || active_->size_bytes() + next_bytes > kMaxSegmentBytes;
+    const bool may_roll = rolls == Rolls::kWhenDue || (rolls == Rolls::kWhenForced && is_forced);
+    if (may_roll && NeedsRoll(next_bytes)) CAIRN_RETURN_IF_ERROR(Roll());
     CAIRN_RETURN_IF_ERROR(active_->Reopen());
     if (const uint64_t stamp = active_->has_stamp() ? 0 : NewStamp(); stamp != 0) {
       CAIRN_RETURN_IF_ERROR(active_->WriteStamp(stamp));
@@ -357,41 +347,12 @@ absl::Status Log::DeletePrefix(Offset offset) {
   return RemoveVictims();
 }
 
-absl::Status Log::ApplyRetention(const RetentionPolicy& policy, Offset limit) {
-  const env::ExclusiveUse writer(this);
-  CAIRN_RETURN_IF_ERROR(CheckWritable());
-  if (active_->size_bytes() > kStoreHeaderBytes && (NeedsRoll(0) || OutgrowsRetention(policy))) {
-    CAIRN_RETURN_IF_ERROR(Roll());
-  }
-  return DeletePrefix(RetentionStart(policy, limit));
-}
-
 int64_t Log::newest_timestamp_ms() const {
   int64_t newest_ms = 0;
   for (const auto& segment : segments()) {
     newest_ms = std::max(newest_ms, segment->max_timestamp_ms());
   }
   return newest_ms;
-}
-
-Offset Log::RetentionStart(const RetentionPolicy& policy, Offset limit) const {
-  const Segments list = segments();
-  uint64_t total = size_bytes();
-  const std::optional<int64_t> now = clock_.ExpiryMs();
-  Offset start = start_offset();
-  for (size_t i = 0; i + 1 < list.size() && list[i]->end_offset() <= limit; ++i) {
-    const uint64_t size = list[i]->size_bytes();
-    const bool too_much = policy.bytes >= 0 && total - size >= static_cast<uint64_t>(policy.bytes);
-    // Records without timestamps were written before the next segment was created.
-    const int64_t newest_ms = list[i]->max_timestamp_ms();
-    const bool lacks_timestamps = newest_ms < 0 && newest_ms != INT64_MIN;
-    const int64_t age_from_ms = lacks_timestamps ? list[i + 1]->header().created_ms : newest_ms;
-    const bool too_old = policy.ms >= 0 && now && age_from_ms < *now - policy.ms;
-    if (!too_much && !too_old) break;
-    total -= size;
-    start = list[i]->end_offset();
-  }
-  return std::max(start, std::min(policy.deleted_before, limit));
 }
 
 absl::Status Log::Reset(LogStart start) {

@@ -88,7 +88,11 @@ enum class WriteCost : uint8_t {
   kOptionalRoll,  // likewise, but the segment then exceeds its size limit, or is well past its age
   kSyncs,
 };
-enum class Rolls : uint8_t { kWhenDue, kNever };
+enum class Rolls : uint8_t {
+  kWhenDue,
+  kWhenForced,  // only if the segment cannot take the entries, whatever its configured limits
+  kNever,
+};
 
 class Log {
  public:
@@ -153,11 +157,9 @@ class Log {
   // moved, and the log stays usable.
   absl::Status DeletePrefix(Offset offset);
 
-  // Deletes the oldest segments that the policy lets go: never the last one, never beyond `limit`.
-  // Rolls the last segment first when it is older than segment_ms or than the policy keeps records,
-  // or larger, or when half of its records are deleted: so that idle and small logs lose their old
-  // records too.
-  absl::Status ApplyRetention(const RetentionPolicy& policy, Offset limit);
+  // As DeletePrefix. If that leaves no record, it also replaces the last segment by an empty one,
+  // after the earlier segments have made room for it.
+  absl::Status Trim(Offset offset);
 
   // Drops everything; the next entry gets start.index and start.offset. start.generation is
   // ignored.
@@ -209,8 +211,15 @@ class Log {
   Term last_term() const;
   uint64_t size_bytes() const;          // of the store files
   int64_t newest_timestamp_ms() const;  // of all entries; 0 without one
-  // Where ApplyRetention would have the log begin.
+  // The start of the log without its deleted records, and without the oldest sealed segments that
+  // expire under the policy. Never beyond `limit`.
   Offset RetentionStart(const RetentionPolicy& policy, Offset limit) const;
+  // The same, but the last segment counts as sealed if its roll is due.
+  Offset ExpiredEnd(const RetentionPolicy& policy, Offset limit) const;
+  // The argument for SealBefore if the last segment's roll is due, else 0. It is due when the
+  // segment exceeds its limits or those of the policy, or when half of its records are deleted. So
+  // idle and small logs lose their old records, too.
+  Offset RollDueBefore(const RetentionPolicy& policy) const;
   size_t segment_count() const;
   // All segments except the last, which takes the writes. They change only by being replaced.
   std::vector<std::shared_ptr<const Segment>> sealed_segments() const;
@@ -297,7 +306,8 @@ class Log {
   bool MustRoll() const;
   uint64_t NewStamp() const;  // 0 without a journal
   bool NeedsRoll(uint64_t more_bytes) const;
-  bool OutgrowsRetention(const RetentionPolicy& policy) const;
+  enum class LastSegment : uint8_t { kStays, kMayExpire };
+  Offset FindRetained(const RetentionPolicy& policy, Offset limit, LastSegment last) const;
   bool IsActiveOlderThan(int64_t age_ms) const;
   absl::Status WriteRuns(std::span<const Entry> entries, Rolls rolls);
   absl::Status Rollback(Index from);
@@ -337,7 +347,7 @@ class Log {
   std::unique_ptr<env::FileSystem> overlay_;  // fs_ of a read-only log; otherwise null
   env::FileSystem& fs_;
   env::Clock& clock_;
-  LogOptions options_;
+  LogOptions options_;  // the writer changes the limits under mutex_
   LogStart start_;
   std::shared_ptr<Segment> active_;
   std::atomic<bool> failed_{false};

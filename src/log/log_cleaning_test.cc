@@ -82,7 +82,7 @@ class LogCleaningTest : public LogTest {
   void Seal() {
     clock_.now_ms += 10'000;
     log_->SetLimits(options_.segment_bytes, 1);
-    ASSERT_TRUE(log_->ApplyRetention({}, Offset()).ok());
+    ASSERT_TRUE(ApplyRetention({}, Offset()).ok());
     log_->SetLimits(options_.segment_bytes, INT64_MAX);
   }
 

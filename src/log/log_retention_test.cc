@@ -10,7 +10,7 @@ namespace {
 TEST_F(LogTest, RetentionByBytesDeletesWholeOldSegmentsOnly) {
   for (int i = 0; i < 300; ++i) ASSERT_TRUE(Append(std::string(1000, 'x')).ok());
   const size_t segments = log_->segment_count();
-  ASSERT_TRUE(log_->ApplyRetention({.bytes = 100'000, .ms = -1}, log_->end_offset()).ok());
+  ASSERT_TRUE(ApplyRetention({.bytes = 100'000, .ms = -1}, log_->end_offset()).ok());
   EXPECT_LT(log_->segment_count(), segments);
   EXPECT_GE(log_->size_bytes(), 100'000u);
   const Offset start = log_->start_offset();
@@ -26,9 +26,9 @@ TEST_F(LogTest, RetentionByBytesDeletesWholeOldSegmentsOnly) {
 
 TEST_F(LogTest, RetentionNeverPassesTheLimitOrTheActiveSegment) {
   for (int i = 0; i < 300; ++i) ASSERT_TRUE(Append(std::string(1000, 'x')).ok());
-  ASSERT_TRUE(log_->ApplyRetention({.bytes = 0, .ms = -1}, Offset(100)).ok());
+  ASSERT_TRUE(ApplyRetention({.bytes = 0, .ms = -1}, Offset(100)).ok());
   EXPECT_LE(log_->start_offset(), Offset(100));
-  ASSERT_TRUE(log_->ApplyRetention({.bytes = 0, .ms = -1}, log_->end_offset()).ok());
+  ASSERT_TRUE(ApplyRetention({.bytes = 0, .ms = -1}, log_->end_offset()).ok());
   EXPECT_EQ(log_->segment_count(), 1u);
   EXPECT_TRUE(Get(299).ok());
 }
@@ -38,13 +38,13 @@ TEST_F(LogTest, RetentionByAgeRollsAnIdleSegmentAndSurvivesAClockStepBack) {
   Reopen();
   ASSERT_TRUE(Append("old").ok());
   clock_.now_ms -= 500'000;
-  ASSERT_TRUE(log_->ApplyRetention({.bytes = -1, .ms = 5000}, log_->end_offset()).ok());
+  ASSERT_TRUE(ApplyRetention({.bytes = -1, .ms = 5000}, log_->end_offset()).ok());
   EXPECT_EQ(*Get(0), "old");
   clock_.now_ms += 500'000 + 2000;
-  ASSERT_TRUE(log_->ApplyRetention({.bytes = -1, .ms = 5000}, log_->end_offset()).ok());
+  ASSERT_TRUE(ApplyRetention({.bytes = -1, .ms = 5000}, log_->end_offset()).ok());
   EXPECT_EQ(log_->segment_count(), 2u);
   clock_.now_ms += 10'000;
-  ASSERT_TRUE(log_->ApplyRetention({.bytes = -1, .ms = 5000}, log_->end_offset()).ok());
+  ASSERT_TRUE(ApplyRetention({.bytes = -1, .ms = 5000}, log_->end_offset()).ok());
   EXPECT_EQ(log_->start_offset(), Offset(1));
   ASSERT_TRUE(Append("new").ok());
   EXPECT_EQ(*Get(1), "new");
@@ -56,11 +56,11 @@ TEST_F(LogTest, RecordsWithoutTimestampsExpireByTheTimeOfWriting) {
   const int64_t now_ms = clock_.now_ms.exchange(kNoRecordTimestampMs);
   ASSERT_TRUE(Append("timeless").ok());
   clock_.now_ms = now_ms + 2000;
-  ASSERT_TRUE(log_->ApplyRetention({.bytes = -1, .ms = 5000}, log_->end_offset()).ok());
+  ASSERT_TRUE(ApplyRetention({.bytes = -1, .ms = 5000}, log_->end_offset()).ok());
   ASSERT_EQ(log_->segment_count(), 2u);
   EXPECT_EQ(log_->start_offset(), Offset(0));
   clock_.now_ms += 6000;
-  ASSERT_TRUE(log_->ApplyRetention({.bytes = -1, .ms = 5000}, log_->end_offset()).ok());
+  ASSERT_TRUE(ApplyRetention({.bytes = -1, .ms = 5000}, log_->end_offset()).ok());
   EXPECT_EQ(log_->start_offset(), Offset(1));
 }
 
@@ -70,13 +70,13 @@ TEST_F(LogTest, ALogSmallerThanASegmentLosesItsOldRecords) {
   for (int minute = 0; minute < 30; ++minute) {
     ASSERT_TRUE(Append(std::to_string(minute)).ok());
     clock_.now_ms += 60'000;
-    ASSERT_TRUE(log_->ApplyRetention({.bytes = -1, .ms = 600'000}, log_->end_offset()).ok());
+    ASSERT_TRUE(ApplyRetention({.bytes = -1, .ms = 600'000}, log_->end_offset()).ok());
   }
   EXPECT_FALSE(Get(8).ok());
   EXPECT_EQ(*Get(20), "20") << "it is ten minutes old";
   EXPECT_LE(log_->segment_count(), 3u);
   clock_.now_ms += 700'000;
-  ASSERT_TRUE(log_->ApplyRetention({.bytes = -1, .ms = 600'000}, log_->end_offset()).ok());
+  ASSERT_TRUE(ApplyRetention({.bytes = -1, .ms = 600'000}, log_->end_offset()).ok());
   EXPECT_EQ(log_->start_offset(), log_->end_offset()) << "nothing is written any more";
 }
 
@@ -86,7 +86,7 @@ TEST_F(LogTest, RetentionBelowTheSizeOfASegmentHolds) {
   for (int i = 0; i < 1000; ++i) {
     ASSERT_TRUE(Append(std::string(1000, 'x')).ok());
     if (i % 10 != 0) continue;
-    ASSERT_TRUE(log_->ApplyRetention({.bytes = 100'000, .ms = -1}, log_->end_offset()).ok());
+    ASSERT_TRUE(ApplyRetention({.bytes = 100'000, .ms = -1}, log_->end_offset()).ok());
     ASSERT_LT(log_->size_bytes(), 250'000u);
   }
   EXPECT_GE(log_->size_bytes(), 100'000u);
@@ -100,7 +100,7 @@ TEST_F(LogTest, RecordsDeletedByAClientAreRemovedFromTheDisk) {
   };
   append(100);
   const auto delete_before = [&](uint64_t offset, uint64_t limit) {
-    return log_->ApplyRetention({.deleted_before = Offset(offset)}, Offset(limit));
+    return ApplyRetention({.deleted_before = Offset(offset)}, Offset(limit));
   };
   ASSERT_TRUE(delete_before(60, 30).ok());
   EXPECT_EQ(log_->start_offset(), Offset(30)) << "what is not committed stays";
@@ -126,7 +126,7 @@ TEST_F(LogTest, DeletingRecordByRecordRollsRarely) {
   Reopen();
   for (int i = 0; i < 200; ++i) ASSERT_TRUE(Append("x").ok());
   for (uint64_t offset = 1; offset <= 200; ++offset) {
-    ASSERT_TRUE(log_->ApplyRetention({.deleted_before = Offset(offset)}, Offset(200)).ok());
+    ASSERT_TRUE(ApplyRetention({.deleted_before = Offset(offset)}, Offset(200)).ok());
     ASSERT_TRUE(Append("y").ok());
     ASSERT_LE(log_->segment_count(), 3u) << offset;
   }
@@ -137,12 +137,12 @@ TEST_F(LogTest, AClockInDoubtDeletesNothing) {
   for (int i = 0; i < 300; ++i) ASSERT_TRUE(Append(std::string(1000, 'x')).ok());
   clock_.now_ms += 1'000'000;
   clock_.is_right = false;
-  ASSERT_TRUE(log_->ApplyRetention({.bytes = -1, .ms = 1'000}, log_->end_offset()).ok());
+  ASSERT_TRUE(ApplyRetention({.bytes = -1, .ms = 1'000}, log_->end_offset()).ok());
   EXPECT_EQ(log_->start_offset(), Offset(0));
-  ASSERT_TRUE(log_->ApplyRetention({.bytes = 100'000, .ms = 1'000}, log_->end_offset()).ok());
+  ASSERT_TRUE(ApplyRetention({.bytes = 100'000, .ms = 1'000}, log_->end_offset()).ok());
   EXPECT_GT(log_->start_offset(), Offset(0));
   clock_.is_right = true;
-  ASSERT_TRUE(log_->ApplyRetention({.bytes = -1, .ms = 1'000}, log_->end_offset()).ok());
+  ASSERT_TRUE(ApplyRetention({.bytes = -1, .ms = 1'000}, log_->end_offset()).ok());
   EXPECT_EQ(log_->start_offset(), log_->end_offset());
 }
 
@@ -163,7 +163,7 @@ TEST_F(LogTest, ASegmentWithoutRecordsIsNotRolled) {
   append_barriers(2 * options_.segment_bytes);
   clock_.now_ms += 2000;
   append_barriers(1);
-  ASSERT_TRUE(log_->ApplyRetention({}, log_->end_offset()).ok());
+  ASSERT_TRUE(ApplyRetention({}, log_->end_offset()).ok());
   ASSERT_TRUE(Append("first").ok());
   EXPECT_EQ(log_->segment_count(), 1u);
   clock_.now_ms += 2000;

@@ -109,7 +109,7 @@ TEST_F(LogTest, AnOpeningThatFailsAnywhereTakesNothingAway) {
   OpenOn(disk);
   for (int i = 0; i < 150; ++i) ASSERT_TRUE(Append(std::string(1000, 'x')).ok());
   clock_.now_ms += options_.segment_ms;
-  ASSERT_TRUE(log_->ApplyRetention({}, log_->end_offset()).ok());
+  ASSERT_TRUE(ApplyRetention({}, log_->end_offset()).ok());
   const size_t segments = log_->segment_count();
   ASSERT_GE(segments, 3u);
   log_.reset();
@@ -201,7 +201,7 @@ TEST_F(LogTest, ASegmentThatTheDiskDoesNotLetGoIsRemovedLater) {
   EXPECT_EQ(log_->segment_count(), 1u);
   EXPECT_EQ(store_files(), 2) << "the others went";
   ASSERT_TRUE(Append("next").ok());
-  ASSERT_TRUE(log_->ApplyRetention({}, log_->end_offset()).ok());
+  ASSERT_TRUE(ApplyRetention({}, log_->end_offset()).ok());
   EXPECT_EQ(store_files(), 1);
   log_.reset();
 }

@@ -73,6 +73,14 @@ class LogTest : public ::testing::Test {
     return log_->Sync();
   }
 
+  // The steps of a retention pass.
+  absl::Status ApplyRetention(const RetentionPolicy& policy, Offset limit) {
+    const Offset roll_before = log_->RollDueBefore(policy);
+    absl::Status status = log_->Trim(log_->ExpiredEnd(policy, limit));
+    status.Update(log_->SealBefore(roll_before));
+    return status;
+  }
+
   // The value of the record at `offset`, or the error.
   absl::StatusOr<std::string> Get(uint64_t offset) const {
     auto entries = log_->Read(Offset(offset), log_->end_offset(), 1);

@@ -156,6 +156,23 @@ tests:
               summary: a transaction in orders/1 has been open for 25m 0s
               runbook: docs/ops/runbook.md#cairntransactionopenlong
 
+  - interval: 1m
+    input_series:
+      - series: 'cairn_duty_age_seconds{instance="a", duty="retention", of="problem"}'
+        values: '0x4 10+60x10'
+      - series: 'cairn_duty_age_seconds{instance="a", duty="repair", of="last_success"}'
+        values: '0+60x15'
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: CairnDutyNotDone
+      - eval_time: 11m
+        alertname: CairnDutyNotDone
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, duty: retention, of: problem }
+            exp_annotations:
+              summary: the background duty retention of a keeps failing or is overdue
+              runbook: docs/ops/runbook.md#cairndutynotdone
+
   # Every node reports the same usage, and there is one alert.
   - interval: 1m
     input_series:

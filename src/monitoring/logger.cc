@@ -120,6 +120,7 @@ class Logger::QueueOutput final : public Output {
                                       .message = "log file cannot be written",
                                       .fields = error},
                                      format());
+    // There is no third place to report to, but the failure is counted.
     env::NewDescriptorSink(STDERR_FILENO)->Write(line).IgnoreError();
   }
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "consensus/raft/raft_replica.h"
+#include "telemetry/duties.h"
 
 namespace cairn::monitoring {
 namespace {
@@ -150,6 +151,18 @@ void AddCounters(Samples& samples, const broker::NodeCounters& counters) {
   samples.Add(Metric::kLoadedEntryBytes, counters.raft.loaded_entry_bytes.value());
 }
 
+void AddDuties(Samples& samples, const telemetry::DutyTable& duties) {
+  for (const telemetry::DutyRow& row : duties.Rows()) {
+    const auto add = [&](std::string_view of, int64_t age_ms) {
+      samples.Add(Metric::kDutyAge, static_cast<double>(age_ms) / 1e3, {NameOf(row.duty), of});
+    };
+    if (row.success_age_ms) add("last_success", *row.success_age_ms);
+    if (row.error_age_ms) add("last_error", *row.error_age_ms);
+    add("pending_work", row.pending_age_ms.value_or(0));
+    add("problem", row.problem_age_ms ? std::max<int64_t>(*row.problem_age_ms, 1) : 0);
+  }
+}
+
 void AddPeers(Samples& samples, const consensus::PeerCounters& counters) {
   samples.Add(Metric::kPeerMessagesSent, counters.messages_sent);
   samples.Add(Metric::kPeerMessagesReceived, counters.messages_received);
@@ -180,6 +193,7 @@ void AddNodeMetrics(Samples& samples, cluster::Node& node, const rpc::ConsumerLa
   samples.Add(Metric::kClockRight, node.clock().ExpiryMs() ? 1.0 : 0.0);
   samples.Add(Metric::kMetadataCaughtUp, node.gate().caught_up() ? 1.0 : 0.0);
   samples.Add(Metric::kRetentionWaiting, static_cast<double>(node.gate().waiting_ms()) / 1e3);
+  AddDuties(samples, *node.duties());
   AddPeers(samples, node.peer_counters());
   const cluster::CompactionCounters& compaction = node.compaction();
   samples.Add(Metric::kCompactionPasses, compaction.passes.load());

@@ -25,7 +25,10 @@ std::string HashOf(std::string_view text) {
 }  // namespace
 
 struct Tokens::Source {
-  explicit Source(Issuer settings) : issuer(std::move(settings)) {}
+  Source(Issuer settings, const std::shared_ptr<telemetry::DutyTable>& duties)
+      : issuer(std::move(settings)),
+        fetch_duty(duties, telemetry::Duty::kTokenKeys, "issuer " + issuer.issuer),
+        file_duty(duties, telemetry::Duty::kTokenKeys, "the key file of issuer " + issuer.issuer) {}
 
   const Issuer issuer;
   Published published;
@@ -39,6 +42,9 @@ struct Tokens::Source {
   env::Executor::TimerId timer = 0;
   absl::Status reported;
   absl::Status reported_of_file;
+  bool is_unsaved = false;  // the keys in use are not in the data directory
+  telemetry::DutyItem fetch_duty;
+  telemetry::DutyItem file_duty;
 };
 
 Tokens::Tokens(Dependencies dependencies, std::string data_dir, security::SuperUsers super_users)
@@ -55,7 +61,8 @@ void Tokens::SetIssuers(const std::vector<Issuer>& issuers) {
       sources_.insert(old.extract(same));
       continue;
     }
-    const SourcePtr source = sources_[issuer.issuer] = std::make_shared<Source>(issuer);
+    const SourcePtr source = sources_[issuer.issuer] =
+        std::make_shared<Source>(issuer, dependencies_.duties);
     if (started_) dependencies_.executor->Post([this, source] { LoadKept(source); });
   }
   for (const auto& [name, source] : old) {
@@ -232,11 +239,15 @@ absl::Status Tokens::Use(Source& source, const Published& published) {
 absl::Status Tokens::Update(Source& source, const Published& published) {
   if (source.keys == nullptr || published != source.published) {
     CAIRN_RETURN_IF_ERROR(Use(source, published));
+    source.is_unsaved = true;
+  }
+  if (source.is_unsaved) {
     const nlohmann::json kept = {{"keys", published.keys},
                                  {"authorization_endpoint", published.authorization_endpoint},
                                  {"token_endpoint", published.token_endpoint}};
     CAIRN_RETURN_IF_ERROR(env::ReplaceChecksummedFile(*dependencies_.fs, KeptPath(source.issuer),
                                                       base::DumpJson(kept) + "\n"));
+    source.is_unsaved = false;
   }
   return source.keys->CheckUsable();
 }
@@ -245,7 +256,7 @@ absl::Status Tokens::Update(Source& source, const Published& published) {
 void Tokens::WatchKeyFile(const SourcePtr& source) {
   {
     const base::MutexLock lock(mutex_);
-    if (source->retired) return;
+    if (source->retired) return source->file_duty.Cancel();
   }
   auto text = env::ReadTextFile(*dependencies_.fs, source->issuer.jwks_file, kMaxKeySetBytes);
   absl::Status status = text.status();
@@ -254,6 +265,7 @@ void Tokens::WatchKeyFile(const SourcePtr& source) {
     published.keys = *std::move(text);
     status = Update(*source, published);
   }
+  source->file_duty.Report(status);
   if (std::exchange(source->reported_of_file, status) != status && !status.ok()) {
     dependencies_.on_failure(source->issuer.issuer, status);
   }
@@ -279,7 +291,8 @@ void Tokens::Refresh(const SourcePtr& source) {
     waiting.swap(source->waiting);
   }
   for (auto& [token, done] : waiting) done(Judge(source, token));
-  if (retired) return;
+  if (retired) return source->fetch_duty.Cancel();
+  source->fetch_duty.Report(status);
   if (std::exchange(source->reported, status).code() != status.code() && !status.ok()) {
     dependencies_.on_failure(source->issuer.issuer, status);
   }

@@ -24,6 +24,7 @@
 #include "oidc/provider.h"
 #include "security/super_users.h"
 #include "security/users/token_verifier.h"
+#include "telemetry/duties.h"
 
 namespace cairn::oidc {
 
@@ -48,6 +49,7 @@ class Tokens final : public security::TokenVerifier {
     env::Executor* executor;
     std::function<absl::StatusOr<Published>(const Issuer&)> fetch;
     std::function<void(const std::string& issuer, const absl::Status& why)> on_failure;
+    std::shared_ptr<telemetry::DutyTable> duties = nullptr;
   };
 
   Tokens(Dependencies dependencies, std::string data_dir, security::SuperUsers super_users);

@@ -68,7 +68,8 @@ TEST_F(ServerArchiveTest, AStoreThatTakesNothingMoreIsReportedAtOnce) {
   std::ofstream(place) << "no directory";
   ASSERT_TRUE(ProduceValue("y").ok());
   EXPECT_TRUE(Await([&] { return Value("cairn_archive_usable") == 0; }));
-  EXPECT_TRUE(Await([&] { return Why().find("its archive: ") != std::string::npos; })) << Why();
+  EXPECT_TRUE(Await([&] { return Why().find("duty \"archiving\"") != std::string::npos; }))
+      << Why();
   // When the store works again, the rest is written.
   std::filesystem::remove(place);
   std::filesystem::rename(place + "-away", place);
@@ -120,7 +121,8 @@ TEST_F(ArchiveOfTwoObjectsTest, ABeginningThatSomebodyElseRemovedIsReported) {
   std::filesystem::remove(Objects().front());
   StartServer();
   EXPECT_TRUE(Await([&] { return Value("cairn_archive_incomplete") == 1; }));
-  EXPECT_TRUE(Await([&] { return Why().find("its archive: ") != std::string::npos; })) << Why();
+  EXPECT_TRUE(Await([&] { return Why().find("duty \"archiving\"") != std::string::npos; }))
+      << Why();
 }
 
 TEST_F(ArchiveOfTwoObjectsTest, AStoreThatRemovesNothingIsReported) {

@@ -1,6 +1,7 @@
 #include "server/audit.h"
 
 #include <string>
+#include <utility>
 
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -8,18 +9,23 @@
 
 namespace cairn::server {
 
-absl::StatusOr<std::unique_ptr<security::AuditLog>> OpenAudit(const ServerConfig& config,
-                                                              env::FileSystem& fs,
-                                                              env::EventLoop& files,
-                                                              monitoring::Logger& logger,
-                                                              security::Access::Auditor& auditor) {
-  CAIRN_ASSIGN_OR_RETURN(
-      auto log,
-      security::AuditLog::Open(fs, files, config.audit, [&logger](const absl::Status& why) {
-        logger.Log(monitoring::LogModule::kSecurity, monitoring::LogLevel::kError,
-                   "audit log cannot be written",
-                   {{"error", std::string(base::StdView(why.message()))}});
-      }));
+absl::StatusOr<std::unique_ptr<security::AuditLog>> OpenAudit(
+    const ServerConfig& config, env::FileSystem& fs, env::EventLoop& files,
+    monitoring::Logger& logger, std::shared_ptr<telemetry::DutyTable> duties,
+    security::Access::Auditor& auditor) {
+  // The log tries to write again every second.
+  constexpr int64_t kAuditGraceMs = 5'000;
+  const auto duty = std::make_shared<telemetry::DutyItem>(
+      std::move(duties), telemetry::Duty::kAuditLog, config.audit.path);
+  const auto on_error = [&logger, duty](const absl::Status& why) {
+    duty->SetFault(why, kAuditGraceMs);
+    logger.Log(monitoring::LogModule::kSecurity, monitoring::LogLevel::kError,
+               "audit log cannot be written",
+               {{"error", std::string(base::StdView(why.message()))}});
+  };
+  const auto on_recovery = [duty] { duty->Report(absl::OkStatus()); };
+  CAIRN_ASSIGN_OR_RETURN(auto log,
+                         security::AuditLog::Open(fs, files, config.audit, on_error, on_recovery));
   const bool all = config.audit.which == security::AuditedDecisions::kAll;
   auditor.wants = [all](bool allowed) { return all || !allowed; };
   auditor.changes = config.audit.which != security::AuditedDecisions::kDenials;

@@ -485,7 +485,8 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
      "Maximum total size of unacknowledged produce requests across all clients, capped at a "
      "quarter of the node's memory, and the default at 12 %",
      SetInteger<&C::max_inflight_bytes, 1 << 20, kMaxBytes>, ShowInteger<&C::max_inflight_bytes>},
-    {"retention_interval_ms", "MS", "Interval between retention checks",
+    {"retention_interval_ms", "MS",
+     "Interval between retention checks. Size limits and a nearly full disk cause earlier ones",
      SetInteger<&C::retention_interval_ms, 10, 86'400'000>, ShowInteger<&C::retention_interval_ms>},
     {"compaction_memory_mib", "MIB",
      "Memory for the key map used in log compaction; 128 MiB holds about 1.6 million short keys. "

@@ -21,6 +21,8 @@ namespace {
 constexpr int64_t kDayMs = 24 * 3600 * 1000;
 // A certificate becomes valid, or expires, without a change of its file.
 constexpr uint64_t kLooksPerCertificateCheck = 20;
+// Files that belong together, such as a certificate and its key, are replaced one at a time.
+constexpr int64_t kReplacementGraceMs = 5'000;
 
 // CAs and revocation lists are never held back.
 security::TlsIdentityTexts WithCertificateOf(const security::TlsIdentityTexts& previous,
@@ -125,6 +127,7 @@ void SecurityFiles::LookLater() {
     if (self->stopped_) return;
     self->Look(false);
     if (++self->looks_ % kLooksPerCertificateCheck == 0) self->RecheckCertificate();
+    self->SaveClusterPolicy();
     self->EndUnbelieved();
     self->WarnOfExpiry();
     self->LookLater();
@@ -153,6 +156,7 @@ absl::StatusOr<SecurityFiles::Texts> SecurityFiles::Read() const {
 
 void SecurityFiles::Look(bool at_once) {
   auto texts = Read();
+  read_duty_.Report(texts.status());
   if (!texts.ok()) {
     // Log it once: the next check will find the same error.
     if (read_status_ != texts.status()) Failed("security files cannot be read", texts.status());
@@ -205,6 +209,7 @@ void SecurityFiles::TakeAcls(const security::AclTable& table) {
 
 void SecurityFiles::TakeIssuers(const Texts& texts) {
   const absl::Status taken = options_.take_issuers(texts.issuers);
+  issuers_duty_.SetFault(taken, kReplacementGraceMs);
   if (!taken.ok()) return Failed("token issuers refused, the last good ones stay", taken);
   ++reloads_;
   dependencies_.logger->Log(monitoring::LogModule::kSecurity, monitoring::LogLevel::kInfo,
@@ -272,6 +277,7 @@ void SecurityFiles::TakeTls(const Texts& texts) {
   keeps_previous_ = false;
   security::TlsIdentityTexts chosen = texts.tls;
   auto identity = security::TlsIdentity::Make(options_.tls, chosen);
+  tls_duty_.SetFault(identity.status(), kReplacementGraceMs);
   if (!identity.ok()) {
     return Failed("certificates refused, the last good ones stay", identity.status());
   }
@@ -328,6 +334,7 @@ void SecurityFiles::TakeClusterPolicy(const cluster::AccessPolicy& policy) {
     if (self->stopped_) return;
     const absl::Status loaded = self->LoadClusterPolicy(policy);
     self->access_.ConfirmPolicy();
+    self->policy_duty_.SetFault(loaded);
     if (!loaded.ok()) {
       return self->Failed("the cluster's policy refused, the last good one stays", loaded);
     }
@@ -335,12 +342,22 @@ void SecurityFiles::TakeClusterPolicy(const cluster::AccessPolicy& policy) {
     self->dependencies_.logger->Log(monitoring::LogModule::kSecurity, monitoring::LogLevel::kInfo,
                                     "policy of the cluster in use",
                                     {{"version", static_cast<int64_t>(policy.version)}});
-    const absl::Status kept =
-        WritePolicyCopy(*self->dependencies_.fs, self->options_.cluster_policy_file, policy);
-    // The policy still holds until the next start.
-    if (!kept.ok()) self->Failed("the cluster's policy cannot be kept on disk", kept);
+    self->unsaved_policy_ = policy;
+    self->is_copy_failing_ = false;
+    self->SaveClusterPolicy();
     if (self->on_change_) self->on_change_();
   });
+}
+
+// Without the copy, the policy holds until the next start.
+void SecurityFiles::SaveClusterPolicy() {
+  if (!unsaved_policy_) return;
+  const absl::Status saved =
+      WritePolicyCopy(*dependencies_.fs, options_.cluster_policy_file, *unsaved_policy_);
+  policy_copy_duty_.Report(saved);
+  if (saved.ok()) return unsaved_policy_.reset();
+  if (!is_copy_failing_) Failed("the cluster's policy cannot be kept on disk", saved);
+  is_copy_failing_ = true;
 }
 
 void SecurityFiles::LoadLocalPolicy(const Texts& texts) {
@@ -355,6 +372,7 @@ void SecurityFiles::TakePolicy(const Texts& texts) {
   if (cluster_version_ != 0) return;  // the cluster's policy has replaced the files
   const absl::Status loaded =
       access_.Load(texts.model, options_.model_file, texts.policy, options_.policy_file);
+  policy_duty_.SetFault(loaded, kReplacementGraceMs);
   if (!loaded.ok()) return Failed("policy refused, the last good one stays", loaded);
   ++reloads_;
   dependencies_.logger->Log(monitoring::LogModule::kSecurity, monitoring::LogLevel::kInfo,

@@ -30,6 +30,7 @@
 #include "security/access.h"
 #include "security/tls/tls_identity.h"
 #include "security/users/logins.h"
+#include "telemetry/duties.h"
 
 namespace cairn::server {
 
@@ -61,6 +62,7 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
     const env::Clock* clock;
     env::Executor* executor;
     monitoring::Logger* logger;
+    std::shared_ptr<telemetry::DutyTable> duties = nullptr;
   };
 
   // Reads everything once. Errors: those of reading, naming the file; INVALID_ARGUMENT for a fault
@@ -123,7 +125,9 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
   };
 
   SecurityFiles(Dependencies dependencies, Options options)
-      : dependencies_(dependencies), options_(std::move(options)), access_(options_.auditor) {}
+      : dependencies_(std::move(dependencies)),
+        options_(std::move(options)),
+        access_(options_.auditor) {}
 
   absl::StatusOr<Texts> Read() const;
   void Look(bool at_once);
@@ -137,6 +141,11 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
   void WarnOfMisspelt(const std::string& misspelt);
   absl::Status LoadClusterPolicy(const cluster::AccessPolicy& policy);
   void Failed(std::string_view what, const absl::Status& why);
+  // Writes the copy of the cluster's policy, if that is due.
+  void SaveClusterPolicy();
+  telemetry::DutyItem NewDuty(std::string subject) const {
+    return {dependencies_.duties, telemetry::Duty::kSecurityReload, std::move(subject)};
+  }
   void WarnOfExpiry();
   void EndUnbelieved();
   void EndOldPasswords();
@@ -167,6 +176,13 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
   bool keeps_previous_ = false;  // the peer certificate of taken_ is not in use
   std::string certificate_line_;
   std::shared_ptr<const void> certificate_finding_;
+  std::optional<cluster::AccessPolicy> unsaved_policy_;
+  bool is_copy_failing_ = false;
+  telemetry::DutyItem read_duty_ = NewDuty("the security files");
+  telemetry::DutyItem tls_duty_ = NewDuty("the certificates");
+  telemetry::DutyItem policy_duty_ = NewDuty("the policy");
+  telemetry::DutyItem policy_copy_duty_ = NewDuty("the copy of the cluster's policy");
+  telemetry::DutyItem issuers_duty_ = NewDuty("the token issuers");
   uint64_t looks_ = 0;
   int64_t warned_ms_ = 0;
   env::Executor::TimerId timer_ = 0;

@@ -135,6 +135,9 @@ class Server::Impl {
   monitoring::RpcMetrics rpc_metrics_{rpc_log_};
   monitoring::KafkaLog kafka_log_{logger_};
   telemetry::Registry registry_;
+  // Shared with its items.
+  const std::shared_ptr<telemetry::DutyTable> duties_ =
+      std::make_shared<telemetry::DutyTable>(env::SystemClock());
   monitoring::TlsRefusals tls_refusals_{logger_, rpc_log_};
   monitoring::RefusalLog refusals_{logger_, monitoring::LogModule::kRpc, "a client was refused"};
   const Descriptors descriptors_;

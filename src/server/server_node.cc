@@ -65,7 +65,7 @@ absl::Status Server::Impl::OpenSecurity() {
                     .anonymous = !config_.names_clients()};
   }
   if (!config_.oidc_file.empty()) {
-    tokens_ = std::make_unique<ServerTokens>(config_, *fs_, logger_);
+    tokens_ = std::make_unique<ServerTokens>(config_, *fs_, logger_, duties_);
     options.oidc_file = config_.oidc_file;
     options.take_issuers = std::bind_front(&ServerTokens::TakeIssuers, tokens_.get());
   }
@@ -76,13 +76,15 @@ absl::Status Server::Impl::OpenSecurity() {
     options.cluster_policy_file = env::JoinPath(config_.data_dir, "access-policy");
   }
   if (!config_.audit.path.empty()) {
-    CAIRN_ASSIGN_OR_RETURN(audit_, OpenAudit(config_, *fs_, files_, logger_, options.auditor));
+    CAIRN_ASSIGN_OR_RETURN(audit_,
+                           OpenAudit(config_, *fs_, files_, logger_, duties_, options.auditor));
   }
-  CAIRN_ASSIGN_OR_RETURN(
-      security_,
-      SecurityFiles::Open(
-          {.fs = fs_.get(), .clock = &env::SystemClock(), .executor = &files_, .logger = &logger_},
-          std::move(options)));
+  CAIRN_ASSIGN_OR_RETURN(security_, SecurityFiles::Open({.fs = fs_.get(),
+                                                         .clock = &env::SystemClock(),
+                                                         .executor = &files_,
+                                                         .logger = &logger_,
+                                                         .duties = duties_},
+                                                        std::move(options)));
   if (config_.has_logins()) {
     logins_ = std::make_unique<ServerLogins>(security_, logger_, config_.passwords,
                                              tokens_ == nullptr ? nullptr : tokens_->verifier());
@@ -166,6 +168,7 @@ absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> m
     AddPassedKafkaCalls(peers, kafka_here_);
   };
   dependencies.tracer = exporter_.tracer();
+  dependencies.duties = duties_;
   dependencies.on_end = on_end_;
   if (config_.acl_from_cluster) {
     dependencies.on_access_policy = [security = security_](const cluster::AccessPolicy& policy) {
@@ -202,6 +205,7 @@ absl::StatusOr<std::shared_ptr<cluster::GossipMembership>> Server::Impl::StartMe
   dependencies.network = &network_;
   dependencies.executor = &network_;
   dependencies.files = &files_;
+  dependencies.duties = duties_;
   dependencies.resolve = env::ResolveHost;
   dependencies.events = [this](cluster::EventLevel level, const std::string& event,
                                const cluster::EventFields& fields) {

@@ -1,12 +1,14 @@
 #include "server/server_tokens.h"
 
+#include <utility>
+
 #include "base/status_macros.h"
 #include "env/posix.h"
 
 namespace cairn::server {
 
 ServerTokens::ServerTokens(const ServerConfig& config, env::FileSystem& fs,
-                           monitoring::Logger& logger)
+                           monitoring::Logger& logger, std::shared_ptr<telemetry::DutyTable> duties)
     : config_(config),
       tokens_({.fs = &fs,
                .clock = &env::SystemClock(),
@@ -21,7 +23,8 @@ ServerTokens::ServerTokens(const ServerConfig& config, env::FileSystem& fs,
                      logger.Log(monitoring::LogModule::kSecurity, monitoring::LogLevel::kWarn,
                                 "cannot update the keys of a token issuer",
                                 {{"issuer", issuer}, {"error", std::string(why.message())}});
-                   }},
+                   },
+               .duties = std::move(duties)},
               config.data_dir, security::SuperUsers(config.super_users)) {}
 
 absl::Status ServerTokens::TakeIssuers(const std::string& text) {

@@ -17,7 +17,8 @@ namespace cairn::server {
 class ServerTokens {
  public:
   // The referents outlive it.
-  ServerTokens(const ServerConfig& config, env::FileSystem& fs, monitoring::Logger& logger);
+  ServerTokens(const ServerConfig& config, env::FileSystem& fs, monitoring::Logger& logger,
+               std::shared_ptr<telemetry::DutyTable> duties);
 
   security::TokenVerifier* verifier() { return &tokens_; }
   // Takes the text of --oidc-file. Errors: those of oidc::ParseIssuers.

@@ -23,7 +23,10 @@ constexpr int kToleratedFailures = 5;
 
 }  // namespace
 
-SnapshotWriter::SnapshotWriter(Dependencies dependencies) : dependencies_(std::move(dependencies)) {
+SnapshotWriter::SnapshotWriter(Dependencies dependencies)
+    : dependencies_(std::move(dependencies)),
+      duty_(dependencies_.node->duties(), telemetry::Duty::kStateSnapshots,
+            "the cluster's state in the archive") {
   const int64_t interval_ms =
       std::clamp(dependencies_.delay_ms, kMinSnapshotIntervalMs, kMaxSnapshotIntervalMs);
   scope_.Every(interval_ms * 1'000'000, [this] {
@@ -60,6 +63,7 @@ absl::Status SnapshotWriter::Check() const {
 void SnapshotWriter::Begin() {
   if (begun_ > ended_) return;
   ++begun_;
+  duty_.MarkDue();
   const cluster::Node& node = *dependencies_.node;
   if (!node.gate().caught_up() || node.LeaderOf(cluster::kControllerGroup) != node.id() ||
       !dependencies_.is_store_ready()) {
@@ -184,6 +188,7 @@ void SnapshotWriter::End(const absl::Status& status) {
     failures_ = status.ok() ? 0 : failures_ + 1;
     error_ = status;
   }
+  duty_.Report(status);
   snapshot_ = {};
   unread_groups_.clear();
   AnswerFlushes(++ended_);

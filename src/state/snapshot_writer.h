@@ -16,6 +16,7 @@
 #include "env/scope.h"
 #include "groups/group_client.h"
 #include "state/snapshots.h"
+#include "telemetry/duties.h"
 
 namespace cairn::state {
 
@@ -54,6 +55,7 @@ class SnapshotWriter {
 
   const Dependencies dependencies_;
   env::Scope scope_{*dependencies_.loop};
+  telemetry::DutyItem duty_;
   uint64_t begun_ = 0;  // attempts
   uint64_t ended_ = 0;
   uint64_t flushed_ = 0;                        // the attempt that the last Flush asked for

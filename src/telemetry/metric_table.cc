@@ -36,6 +36,7 @@ constexpr Names<2> kCertificateAndAuthority = {"certificate", "authority"};
 constexpr Names<2> kStatusAndKind = {"status", "kind"};
 constexpr Names<2> kVersionAndCompiler = {"version", "compiler"};
 constexpr Names<2> kPartition = {"topic", "partition"};
+constexpr Names<2> kDutyAndEvent = {"duty", "of"};
 constexpr Names<1> kState = {"state"};
 constexpr Names<1> kGroup = {"group"};
 constexpr Names<2> kGroupAndState = {"group", "state"};
@@ -118,6 +119,10 @@ constexpr std::array<MetricSpec, kMetricCount> kTable = {{
      "1 once the node has caught up with the metadata since it started"},
     {Metric::kRetentionWaiting, "cairn_retention_waiting_seconds", kGauge, "seconds",
      "How long retention and other deletions have waited for a controller"},
+    {Metric::kDutyAge, "cairn_duty_age_seconds", kGauge, "seconds",
+     "Age of a background duty's last_success, last_error, oldest pending_work and problem; the "
+     "last two are 0 if there is none",
+     kDutyAndEvent},
     {Metric::kTailCache, "cairn_tail_cache_bytes", kGauge, "bytes",
      "Size of the in-memory cache of recent batches"},
     {Metric::kMemoryLimit, "cairn_memory_limit_bytes", kGauge, "bytes",

@@ -35,6 +35,7 @@ enum class Metric : uint8_t {
   kClockRight,
   kMetadataCaughtUp,
   kRetentionWaiting,
+  kDutyAge,
   kTailCache,
   kMemoryLimit,
   kMemoryPoolUsed,

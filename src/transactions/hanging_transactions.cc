@@ -72,6 +72,7 @@ void HangingTransactions::CheckOffsets(std::vector<groups::TransactionEndRecord>
       numbers[(one.phase == Phase::kEnding ? one.marked : one.producer).id] = one.number;
     for (const groups::TransactionEndRecord& abort : all) {
       if (numbers[abort.producer] == abort.number) continue;
+      // The next check repeats a failed attempt.
       groups::Ask(groups_, groups::EndTransactionCall{abort.group, abort, {}}, kAbortOffsetsNs,
                   [](const absl::StatusOr<groups::Outcome>& /*repeated*/) {});
     }

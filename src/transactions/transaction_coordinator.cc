@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/debug_check.h"
+#include "base/escaped_name.h"
 #include "env/ownership.h"
 
 namespace cairn::transactions {
@@ -95,6 +96,7 @@ void TransactionCoordinator::End() {
   log_.End();
   for (auto& [id, slot] : slots_) {
     SetUnfinished(slot, false);
+    slot.markers_duty.reset();
     for (Waiting& one : std::exchange(slot.queue, {}))
       one.done({.error = ErrorCode::kNotCoordinator});
     for (Waiting& one : std::exchange(slot.until_idle, {})) {
@@ -383,17 +385,28 @@ template <typename Target>
 void TransactionCoordinator::WriteMarker(const std::string& id, const Target& target,
                                          const Marker& marker, base::Backoff backoff) {
   dependencies_.peers.WriteMarker(
-      target, marker, scope_.Bind([this, id, target, marker, backoff](bool written) mutable {
-        if (written) {
+      target, marker,
+      scope_.Bind([this, id, target, marker, backoff](const absl::Status& written) mutable {
+        if (written.ok()) {
           CAIRN_DCHECK(slots_.at(id).missing_markers > 0, "each marker is counted once");
           if (--slots_.at(id).missing_markers == 0) Complete(id);
           return;
         }
+        MarkersDuty(id, slots_.at(id)).Report(written);
         const int64_t pause_ns = backoff.Next();
         scope_.After(pause_ns, [this, id, target, marker, backoff] {
           WriteMarker(id, target, marker, backoff);
         });
       }));
+}
+
+telemetry::DutyItem& TransactionCoordinator::MarkersDuty(const std::string& id, Slot& slot) const {
+  if (slot.markers_duty == nullptr) {
+    slot.markers_duty = std::make_unique<telemetry::DutyItem>(
+        dependencies_.duties, telemetry::Duty::kTransactionMarkers,
+        "transactional id " + base::EscapeName(id));
+  }
+  return *slot.markers_duty;
 }
 
 void TransactionCoordinator::Complete(const std::string& id) {
@@ -402,6 +415,10 @@ void TransactionCoordinator::Complete(const std::string& id) {
   table_.Complete(id);
   Slot& slot = slots_.at(id);
   slot.completed_ns = now_ns();
+  slot.markers_duty.reset();
+  if (dependencies_.duties != nullptr) {
+    dependencies_.duties->NoteSuccess(telemetry::Duty::kTransactionMarkers);
+  }
   SetUnfinished(slot, false);
   // The requests that have waited came before those in the queue.
   auto place = slot.queue.begin() + (slot.busy ? 1 : 0);
@@ -426,6 +443,7 @@ void TransactionCoordinator::Tick() {
       continue;
     }
     Slot& slot = found->second;
+    if (slot.missing_markers > 0) MarkersDuty(*id, slot).MarkDue();
     std::erase_if(slot.until_idle, [now](Waiting& one) {
       if (now < one.deadline_ns) return false;
       one.done(one.answer);

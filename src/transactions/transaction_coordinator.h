@@ -23,6 +23,7 @@
 #include "broker/state_log.h"
 #include "cluster/quota/shared_pools.h"
 #include "env/scope.h"
+#include "telemetry/duties.h"
 #include "transactions/state_machine.h"
 #include "transactions/transaction_table.h"
 
@@ -53,7 +54,7 @@ struct Marker {
 // What a coordinator needs from the cluster. Callbacks run on any thread.
 class CoordinatorPeers {
  public:
-  using Written = absl::AnyInvocable<void(bool written)>;
+  using Written = absl::AnyInvocable<void(absl::Status)>;
 
   virtual ~CoordinatorPeers() = default;
   virtual void WriteMarker(GroupId partition, const Marker& marker, Written done) = 0;
@@ -74,6 +75,7 @@ class TransactionCoordinator final : public std::enable_shared_from_this<Transac
     TransactionCounters& counters;
     cluster::SharedPools& pools;
     std::function<void(const absl::Status& why)> on_failure;
+    std::shared_ptr<telemetry::DutyTable> duties = nullptr;
   };
   using Task = absl::AnyInvocable<void(TransactionCoordinator* coordinator, ErrorCode error)>;
   using Done = absl::AnyInvocable<void(const Answer&)>;
@@ -115,6 +117,7 @@ class TransactionCoordinator final : public std::enable_shared_from_this<Transac
     int64_t timeout_at_ns = 0;
     bool inherited = false;  // the open transaction began under an earlier coordinator
     size_t missing_markers = 0;
+    std::unique_ptr<telemetry::DutyItem> markers_duty;  // null unless they fail, or outlast a tick
     std::optional<int64_t> completed_ns;  // while the log does not have the completion
     ConnectionOrder inits;
     ConnectionOrder ends;
@@ -147,6 +150,7 @@ class TransactionCoordinator final : public std::enable_shared_from_this<Transac
   template <typename Target>
   void WriteMarker(const std::string& id, const Target& target, const Marker& marker,
                    base::Backoff backoff);
+  telemetry::DutyItem& MarkersDuty(const std::string& id, Slot& slot) const;
   void Complete(const std::string& id);
   void Tick();
   void Expire();

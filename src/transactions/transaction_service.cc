@@ -76,7 +76,8 @@ cluster::CoordinatedTopic<TransactionCoordinator>::Definition TransactionService
                                              .peers = *this,
                                              .counters = counters_,
                                              .pools = node.tenants().pools(),
-                                             .on_failure = std::move(on_failure)},
+                                             .on_failure = std::move(on_failure),
+                                             .duties = node.duties()},
         options_, std::move(log), NewCoordinator{node.id().value(), term.value()});
   };
   const auto on_disabled = [this](const absl::Status& why) {
@@ -254,7 +255,10 @@ void TransactionService::WriteMarker(GroupId partition, const Marker& marker, Wr
   if (view->metadata.FindPartition(partition) == nullptr) {
     // A deleted topic needs no marker. But this node's metadata may only be behind.
     const cluster::TopicNumber topic = cluster::TopicOf(partition);
-    return done(topic < view->metadata.next_topic && view->metadata.FindTopic(topic) == nullptr);
+    const bool is_deleted =
+        topic < view->metadata.next_topic && view->metadata.FindTopic(topic) == nullptr;
+    return done(is_deleted ? absl::OkStatus()
+                           : absl::UnavailableError("this node's metadata lacks the partition"));
   }
   const auto role = marker.commit ? log::TransactionRole::kCommit : log::TransactionRole::kAbort;
   dependencies_.node.OpenPartition(partition)->Produce(
@@ -263,7 +267,7 @@ void TransactionService::WriteMarker(GroupId partition, const Marker& marker, Wr
        .transaction = {role, marker.number, marker.coordinator_epoch}},
       std::nullopt,
       [then = std::move(done)](const absl::StatusOr<broker::ProduceResult>& result) mutable {
-        then(result.ok());
+        then(result.status());
       });
 }
 
@@ -272,10 +276,11 @@ void TransactionService::WriteMarker(const std::string& group, const Marker& mar
       group,
       {group, marker.producer.id, marker.number, marker.commit},
       dependencies_.node.tenants().pools().UserOf(marker.owner, nullptr)};
-  groups::Ask(dependencies_.groups, call, kGroupCallNs,
-              [then = std::move(done)](const absl::StatusOr<groups::Outcome>& stored) mutable {
-                then(stored.ok() && stored->error == ErrorCode::kNone);
-              });
+  groups::Ask(
+      dependencies_.groups, call, kGroupCallNs,
+      [group, then = std::move(done)](const absl::StatusOr<groups::Outcome>& stored) mutable {
+        then(stored.ok() ? groups::StatusOf(stored->error, group) : stored.status());
+      });
 }
 
 void TransactionService::AllocateProducerId(

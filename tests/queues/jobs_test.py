@@ -44,7 +44,7 @@ class JobsTest(unittest.TestCase):
         wait_until(lambda: not queue.receive() and queue.total("failed") == 3, "all have failed")
         wait_until(lambda: "does not exist" in queue.describe().get("dead_letter_error", ""), "the cause is shown")
         wait_until(lambda: queue.metric("cairn_queue_dead_letters_blocked") == 1, "the metric shows it")
-        wait_until(lambda: "queue failing cannot write dead letters" in self.node.attempt("cluster", "why").stdout, "`cluster why` shows it")
+        wait_until(lambda: "queue failing: cannot write dead letters" in self.node.attempt("cluster", "why").stdout, "`cluster why` shows it")
         self.node.run("topic", "create", "letters", *TAKES_LETTERS, "--config", "confluent.value.schema.validation=true")
         self.assertNotEqual(self.node.attempt("produce", "letters", stdin="only letters need no schema\n").returncode, 0)
         wait_until(lambda: queue.total("lag") == 0, "the letters are written")

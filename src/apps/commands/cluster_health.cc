@@ -15,6 +15,7 @@
 #include "base/strings.h"
 #include "cairn/admin.h"
 #include "cluster/plan/clock_judgement.h"
+#include "telemetry/duties.h"
 
 namespace cairn::apps {
 namespace {
@@ -25,6 +26,7 @@ struct HealthFlags {
   ClientFlags client;
   int32_t nodes = 0;
   bool wait = false;
+  bool ignores_duties = false;
 };
 
 struct HealthVerdict {
@@ -33,15 +35,17 @@ struct HealthVerdict {
   std::vector<std::string> warnings = {};
 };
 
-absl::StatusOr<HealthVerdict> ReadHealth(Admin& admin, int32_t wanted_nodes) {
+absl::StatusOr<HealthVerdict> ReadHealth(Admin& admin, const HealthFlags& flags) {
   // In this order, the pending work includes that for the last node that was counted.
   CAIRN_ASSIGN_OR_RETURN(const ClusterInfo cluster, admin.DescribeCluster());
   CAIRN_ASSIGN_OR_RETURN(const std::vector<WaitInfo> waits, admin.ExplainCluster());
   HealthVerdict health;
   for (const WaitInfo& wait : waits) {
     // Waiting does not set a clock, and the node serves meanwhile.
-    (wait.why.starts_with(cluster::kClockTrouble) ? health.warnings : health.problems)
-        .push_back(base::StrCat(wait.about, ": ", wait.why));
+    const bool is_clock = wait.why.starts_with(cluster::kClockTrouble);
+    const bool is_ignored = flags.ignores_duties && wait.why.starts_with(telemetry::kDutyProblem);
+    std::vector<std::string>& lines = is_clock || is_ignored ? health.warnings : health.problems;
+    lines.push_back(base::StrCat(wait.about, ": ", wait.why));
   }
   const bool is_explained = !health.problems.empty();
   for (const NodeInfo& node : cluster.nodes) {
@@ -59,9 +63,9 @@ absl::StatusOr<HealthVerdict> ReadHealth(Admin& admin, int32_t wanted_nodes) {
   if (unwell > 0)
     health.problems.push_back(
         base::StrCat("partitions: ", unwell, " leaderless or under-replicated"));
-  if (health.nodes < wanted_nodes)
+  if (health.nodes < flags.nodes)
     health.problems.push_back(
-        base::StrCat("nodes: ", health.nodes, " of ", wanted_nodes, " active"));
+        base::StrCat("nodes: ", health.nodes, " of ", flags.nodes, " active"));
   return health;
 }
 
@@ -71,7 +75,7 @@ absl::StatusOr<HealthVerdict> AwaitHealth(const HealthFlags& flags, absl::Time d
   constexpr absl::Duration kNoteInterval = absl::Seconds(10);
   absl::Time noted = absl::Now();
   while (true) {
-    auto health = ReadHealth(admin, flags.nodes);
+    auto health = ReadHealth(admin, flags);
     if (absl::IsUnavailable(health.status()) || absl::IsDeadlineExceeded(health.status()))
       health = HealthVerdict{.problems = {base::StrCat("cluster: ", health.status().message())}};
     if (!health.ok() || health->problems.empty() || absl::Now() >= deadline) return health;
@@ -106,10 +110,13 @@ void AddClusterHealthCommand(CLI::App& cluster, Chosen& chosen) {
   CLI::App* const command =
       cluster.add_subcommand("health",
                              "Check that all nodes respond, all partitions have a leader and their "
-                             "replicas, and nothing is pending. Exits with status 1 otherwise");
+                             "replicas, all background duties are being done, and nothing is "
+                             "pending. Exits with status 1 otherwise");
   command->add_flag(
       "--wait", flags->wait,
       "Wait until the cluster is healthy; without a limit, unless --timeout is given");
+  command->add_flag("--ignore-duties", flags->ignores_duties,
+                    "Report failing or overdue background duties as warnings, as an upgrade needs");
   AddNumber(*command, "--nodes", flags->nodes, "Also require at least this many active nodes")
       ->type_name("N")
       ->check(CLI::NonNegativeNumber);

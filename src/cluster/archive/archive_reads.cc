@@ -70,16 +70,6 @@ void ArchiveReads::FindStart(const std::string& folder, archive::StartDone done)
   });
 }
 
-void ArchiveReads::SetTrouble(std::string words) {
-  const base::MutexLock lock(mutex_);
-  trouble_ = std::move(words);
-}
-
-std::string ArchiveReads::trouble() const {
-  const base::MutexLock lock(mutex_);
-  return trouble_;
-}
-
 void ArchiveReads::SetArchivedEnds(std::map<GroupId, Offset> ends) {
   const base::MutexLock lock(mutex_);
   archived_ends_ = std::move(ends);

@@ -58,10 +58,6 @@ class ArchiveReads : public std::enable_shared_from_this<ArchiveReads> {
   // The same for archive::FindStart.
   void FindStart(const std::string& folder, archive::StartDone done);
 
-  // Sets the archive's problem for `cairn cluster why`; "" means none.
-  void SetTrouble(std::string words);
-  std::string trouble() const;
-
   // Sets the archived end of each group that this node leads.
   void SetArchivedEnds(std::map<GroupId, Offset> ends);
   Offset ArchivedEnd(GroupId group) const;  // 0: not known
@@ -91,7 +87,6 @@ class ArchiveReads : public std::enable_shared_from_this<ArchiveReads> {
   const std::shared_ptr<archive::BlockCache> cache_;  // shared with the readers
   mutable base::Mutex mutex_;
   bool stopped_ CAIRN_GUARDED_BY(mutex_) = false;
-  std::string trouble_ CAIRN_GUARDED_BY(mutex_);
   std::map<GroupId, Offset> archived_ends_ CAIRN_GUARDED_BY(mutex_);
   // Shared with the partitions, which keep them.
   Readers readers_ CAIRN_GUARDED_BY(mutex_);

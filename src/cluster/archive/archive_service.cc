@@ -45,6 +45,9 @@ constexpr size_t kMaxAfterCheck = 1'000;
 
 ArchiveService::ArchiveService(Dependencies dependencies)
     : dependencies_(std::move(dependencies)),
+      check_duty_(dependencies_.node->duties(), telemetry::Duty::kArchiving,
+                  "the check of the object store"),
+      upload_duty_(dependencies_.node->duties(), telemetry::Duty::kArchiving, "the archive"),
       topics_(std::make_shared<TopicListWriter>(TopicListWriter::Dependencies{
           .store = dependencies_.store,
           .clock = dependencies_.clock,
@@ -58,12 +61,7 @@ ArchiveService::ArchiveService(Dependencies dependencies)
               [this](MetadataGate::Done done) {
                 dependencies_.node->gate().Confirm(scope_.Bind(std::move(done)));
               },
-          .on_failure =
-              [events = dependencies_.events](const absl::Status& status) {
-                if (!events) return;
-                events(EventLevel::kWarn, "archive's topics not up to date",
-                       {{"error", std::string(status.message())}});
-              }})),
+          .duties = dependencies_.node->duties()})),
       registrar_(std::make_shared<TopicRegistrar>(TopicRegistrar::Dependencies{
           .store = dependencies_.store,
           .clock = dependencies_.clock,
@@ -235,6 +233,7 @@ void ArchiveService::CheckSoon() {
 
 void ArchiveService::Check() {
   checking_ = true;
+  check_duty_.MarkDue();
   checked_ms_ = NowMs();
   const std::string id = env::RandomUuid(*dependencies_.random).ToString();
   archive::CheckStore(
@@ -320,6 +319,7 @@ bool ArchiveService::IsNamed() {
 
 void ArchiveService::SetUsable(absl::Status usable) {
   checking_ = false;
+  check_duty_.Cancel();  // ReportUploads reports the result
   next_check_ms_ = NowMs() + (usable.ok() ? kCheckEveryMs : kCheckAgainMs);
   if (scope_.stopped()) return;
   if (usable.ok() && !IsReady()) Event(EventLevel::kInfo, "archive ready", {});
@@ -425,6 +425,9 @@ ArchiveService::Work ArchiveService::MakeWork(
                                          .folder = folder,
                                          .node = dependencies_.node->id(),
                                          .delay_ms = dependencies_.delay_ms};
+  const auto& duties = dependencies_.node->duties();
+  const std::string subject =
+      base::StrCat("partition ", spec.topic.name, "/", spec.partition.value());
   return {.hosted = hosted,
           .topic_id = spec.topic.id,
           .archiver = std::make_shared<archive::Archiver>(with, chain),
@@ -435,7 +438,11 @@ ArchiveService::Work ArchiveService::MakeWork(
                                                     .least_age_ms = dependencies_.least_age_ms},
               folder),
           .bases = std::make_shared<archive::BaseWriter>(with, chain, dependencies_.bases,
-                                                         *dependencies_.random)};
+                                                         *dependencies_.random),
+          .retention_duty = std::make_shared<telemetry::DutyItem>(
+              duties, telemetry::Duty::kArchiveRetention, subject),
+          .base_duty = std::make_shared<telemetry::DutyItem>(duties, telemetry::Duty::kArchiving,
+                                                             "the base of " + subject)};
 }
 
 // Only one task runs on a node at a time, because a base holds an object in memory.
@@ -457,20 +464,25 @@ void ArchiveService::KeepBases() {
                                            .deleted_before = partition->deleted_before,
                                            .chain_start = work.Range().start.value_or(Offset()),
                                            .aborted = hosted->partition->aborted()};
-    if (!work.bases->IsDue(facts)) continue;
+    if (!work.bases->IsDue(facts)) {
+      if (!work.bases->is_waiting()) work.base_duty->Cancel();
+      continue;
+    }
     keeps_base_ = true;
-    return work.bases->Work(facts, [weak = weak_from_this(),
-                                    id = group](const absl::Status& status) {
-      const auto self = weak.lock();
-      if (self == nullptr || self->scope_.stopped()) return;
-      self->keeps_base_ = false;
-      if (!status.ok()) {
-        self->Event(EventLevel::kWarn, "archive's base not kept, to be tried again",
-                    {{"partition", self->dependencies_.node->metadata()->metadata.GroupText(id)},
-                     {"error", std::string(status.message())}});
-      }
-      self->dependencies_.loop->Post([self] { self->KeepBases(); });
-    });
+    work.base_duty->MarkDue();
+    return work.bases->Work(facts,
+                            [weak = weak_from_this(), facts, bases = work.bases.get(),
+                             duty = std::weak_ptr(work.base_duty)](const absl::Status& status) {
+                              const auto self = weak.lock();
+                              if (self == nullptr || self->scope_.stopped()) return;
+                              self->keeps_base_ = false;
+                              // After a failure, the first tasks succeed again. That does not
+                              // finish the work.
+                              const auto item = duty.lock();
+                              if (item != nullptr && (!status.ok() || !bases->IsDue(facts)))
+                                item->Report(status);
+                              self->dependencies_.loop->Post([self] { self->KeepBases(); });
+                            });
   }
 }
 
@@ -488,17 +500,34 @@ void ArchiveService::RemoveDue() {
     policy.deleted_before = std::max(policy.deleted_before, work.bases->needless_before());
     archive::ChainRetention::LogExtent extent = work.Extent();
     extent.tolerates_gaps = Has(view->metadata, feature::kConcurrentArchiveDeletion);
-    if (!work.retention->IsDue(policy, extent)) continue;
-    ++removing_;
-    // If the store refuses, retention tries again in a minute. Until then the archive only holds
-    // too much.
-    work.retention->Work(policy, extent, [weak = weak_from_this()](const absl::Status& /*status*/) {
-      const auto self = weak.lock();
-      if (self == nullptr) return;
-      --self->removing_;
-      self->dependencies_.loop->Post([self] { self->RemoveDue(); });
-    });
+    if (work.retention->IsDue(policy, extent)) {
+      StartRemoval(work, policy, extent);
+    } else if (!work.retention->is_waiting()) {
+      work.retention_duty->Cancel();
+    }
   }
+}
+
+void ArchiveService::StartRemoval(const Work& work, const log::RetentionPolicy& policy,
+                                  const archive::ChainRetention::LogExtent& extent) {
+  ++removing_;
+  work.retention_duty->MarkDue();
+  auto done = [weak = weak_from_this(), duty = std::weak_ptr(work.retention_duty),
+               retention = work.retention.get(), removed = work.retention->removed(), policy,
+               extent](const absl::Status& status) {
+    const auto self = weak.lock();
+    if (self == nullptr) return;
+    --self->removing_;
+    self->dependencies_.loop->Post([self] { self->RemoveDue(); });
+
+    const auto item = duty.lock();
+    if (item == nullptr) return;
+    if (!retention->removal().ok()) return item->SetFault(retention->removal());
+    // After a failure, finding the oldest object succeeds again. That does not finish the work.
+    const bool is_finished = retention->removed() > removed || !retention->IsDue(policy, extent);
+    if (!status.ok() || is_finished) item->Report(status);
+  };
+  work.retention->Work(policy, extent, std::move(done));
 }
 
 void ArchiveService::WriteDue() {
@@ -556,7 +585,6 @@ void ArchiveService::Count(const archive::ArchiverStatus& before,
 void ArchiveService::Publish() {
   totals_.lag_ms = totals_.failing_ms = 0;
   totals_.waiting_bytes = totals_.conflicts = totals_.missing = 0;
-  const bool could_remove = totals_.removal.ok();
   totals_.removal = topics_->removal();
   auto archived = std::make_shared<Archived>();
   std::map<GroupId, Offset> ends;
@@ -573,20 +601,25 @@ void ArchiveService::Publish() {
     if (totals_.removal.ok()) totals_.removal = work.retention->removal();
     archived->emplace_hint(archived->end(), group, work.Range());
   }
-  if (could_remove && !totals_.removal.ok()) {
-    Event(EventLevel::kWarn, "cannot delete expired objects from the archive",
-          {{"error", std::string(totals_.removal.message())}});
-  }
   totals_.read_bytes = reads_->read_bytes();
   totals_.read_blocks = reads_->read_blocks();
   totals_.cache_hits = reads_->cache_hits();
   totals_.cache_bytes = reads_->cache().bytes();
   totals_.waiting_downloads = reads_->cache().waiting();
   reads_->SetArchivedEnds(std::move(ends));
-  reads_->SetTrouble(std::string(totals_.Check(dependencies_.delay_ms).message()));
+  ReportUploads();
   const base::MutexLock lock(mutex_);
   published_ = totals_;
   archived_ = std::move(archived);
+}
+
+// The status has its own tolerances, because they depend on the delay that the operator chose.
+void ArchiveService::ReportUploads() {
+  const absl::Status verdict = totals_.CheckUploads(dependencies_.delay_ms);
+  upload_duty_.SetFault(verdict);
+  // Records wait for the delay, and a busy node may need as long again for its other partitions.
+  const int64_t overdue_ms = totals_.lag_ms - 2 * dependencies_.delay_ms;
+  if (overdue_ms > 0) upload_duty_.SetDueFor(overdue_ms);
 }
 
 void ArchiveService::Event(EventLevel level, const std::string& event,

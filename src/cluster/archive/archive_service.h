@@ -36,6 +36,7 @@
 #include "env/object_store.h"
 #include "env/random.h"
 #include "env/scope.h"
+#include "telemetry/duties.h"
 
 namespace cairn::cluster {
 
@@ -103,6 +104,9 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
     std::shared_ptr<archive::Archiver> archiver;
     std::shared_ptr<archive::ChainRetention> retention;  // shared with requests to the store
     std::shared_ptr<archive::BaseWriter> bases;          // likewise
+    // Shared by the copies of this work.
+    std::shared_ptr<telemetry::DutyItem> retention_duty;
+    std::shared_ptr<telemetry::DutyItem> base_duty;
 
     archive::ChainRetention::LogExtent Extent() const;
     ArchivedRange Range() const;
@@ -130,7 +134,10 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   Work MakeWork(const std::shared_ptr<const broker::HostedReplica>& hosted) const;
   void WriteDue();
   void RemoveDue();
+  void StartRemoval(const Work& work, const log::RetentionPolicy& policy,
+                    const archive::ChainRetention::LogExtent& extent);
   void KeepBases();
+  void ReportUploads();
   void Count(const archive::ArchiverStatus& before, const archive::ArchiverStatus& after,
              GroupId group);
   void Publish();
@@ -153,6 +160,8 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   bool repairing_ = false;
   bool keeps_base_ = false;  // a task of one BaseWriter is under way
   ArchiveStatus totals_;
+  telemetry::DutyItem check_duty_;
+  telemetry::DutyItem upload_duty_;
   // Shared with running requests to the store.
   std::shared_ptr<TopicListWriter> topics_;
   std::shared_ptr<TopicRegistrar> registrar_;

@@ -1,5 +1,6 @@
 #include "cluster/archive/archive_status.h"
 
+#include "base/status_macros.h"
 #include "base/strings.h"
 
 namespace cairn::cluster {
@@ -13,7 +14,7 @@ constexpr int64_t kFailingMs = 120'000;
 
 }  // namespace
 
-absl::Status ArchiveStatus::Check(int64_t delay_ms) const {
+absl::Status ArchiveStatus::CheckUploads(int64_t delay_ms) const {
   if (!usable.ok()) return usable;
   const auto why = base::StdView(trouble.message());
   if (conflicts > 0) {
@@ -29,6 +30,11 @@ absl::Status ArchiveStatus::Check(int64_t delay_ms) const {
     return absl::UnavailableError(
         base::StrCat("records have been waiting ", lag_ms / 1000, " s to be archived: ", why));
   }
+  return absl::OkStatus();
+}
+
+absl::Status ArchiveStatus::Check(int64_t delay_ms) const {
+  CAIRN_RETURN_IF_ERROR(CheckUploads(delay_ms));
   if (removal.ok()) return absl::OkStatus();
   return {removal.code(), base::StrCat("expired objects cannot be deleted from the store: ",
                                        base::StdView(removal.message()))};

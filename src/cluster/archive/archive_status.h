@@ -29,6 +29,8 @@ struct ArchiveStatus {
 
   // Returns OK or the worst fault. Records may wait for `delay_ms` by design.
   absl::Status Check(int64_t delay_ms) const;
+  // The same without failed deletions.
+  absl::Status CheckUploads(int64_t delay_ms) const;
 };
 
 }  // namespace cairn::cluster

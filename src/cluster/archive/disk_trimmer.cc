@@ -6,6 +6,7 @@
 #include "archive/log_match.h"
 #include "cluster/archive/archive_folder.h"
 #include "cluster/node/node.h"
+#include "cluster/replicas/retention.h"
 #include "consensus/raft/raft_replica.h"
 #include "env/ownership.h"
 
@@ -16,25 +17,44 @@ constexpr int kMaxUnderWay = 4;
 
 }  // namespace
 
-void DiskTrimmer::Poll() {
-  CAIRN_DCHECK_ON(*dependencies_.loop);
-  const int64_t now_ms = dependencies_.clock->MonotonicNs() / 1'000'000;
-  if (stopped_ || now_ms < next_look_ms_ || !due_.empty() || under_way_ > 0) return;
-  next_look_ms_ = now_ms + dependencies_.interval_ms;
-  const auto view = dependencies_.node->gate().newest();
+void DiskTrimmer::Choose(const Metadata& metadata) {
+  auto earlier = std::exchange(duties_, {});
   for (const auto& hosted : dependencies_.node->host().All()) {
     if (hosted->replica == nullptr) continue;
-    const Topic* const topic = view->metadata.FindTopic(TopicOf(hosted->spec.group));
+    const GroupId group = hosted->spec.group;
+    const Topic* const topic = metadata.FindTopic(TopicOf(group));
     // Release 0.3 let a topic that had been compacted have local retention.
     if (topic == nullptr || broker::MayLackRecords(topic->settings)) continue;
     const log::RetentionPolicy policy{.bytes = topic->settings.local_retention_bytes,
                                       .ms = topic->settings.local_retention_ms};
     if (policy.bytes < 0 && policy.ms < 0) continue;
     const auto log = hosted->replica->log();
-    const Offset end = hosted->partition->high_watermark();
-    const Offset before = log->RetentionStart(policy, end);
-    if (before > log->start_offset()) due_.push_back({hosted, policy, before});
+    const Offset before = log->RetentionStart(policy, hosted->partition->high_watermark());
+    if (before <= log->start_offset()) continue;
+
+    std::shared_ptr<telemetry::DutyItem> duty = std::move(earlier[group]);
+    if (duty == nullptr) {
+      duty = std::make_shared<telemetry::DutyItem>(dependencies_.node->duties(),
+                                                   telemetry::Duty::kLocalRetention,
+                                                   metadata.GroupText(group));
+    }
+    duty->MarkDue();
+    duties_[group] = duty;
+    due_.push_back({.hosted = hosted, .policy = policy, .before = before, .duty = duty});
   }
+}
+
+void DiskTrimmer::Poll() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
+  if (stopped_ || !due_.empty() || under_way_ > 0) return;
+  const int64_t now_ms = dependencies_.clock->MonotonicNs() / 1'000'000;
+  int64_t interval_ms = dependencies_.interval_ms;
+  if (dependencies_.node->IsLowOnSpace()) interval_ms = std::min(interval_ms, kLowSpacePassMs);
+  if (looked_ms_ && now_ms - *looked_ms_ < interval_ms) return;
+  looked_ms_ = now_ms;
+
+  const auto view = dependencies_.node->gate().newest();
+  Choose(view->metadata);
   if (!due_.empty() && !dependencies_.is_named()) due_.clear();
   if (due_.empty()) return;
   dependencies_.node->gate().Confirm(env::On(
@@ -67,29 +87,36 @@ void DiskTrimmer::Trim(const Due& due, const broker::HostedReplica& hosted) {
                           });
 }
 
-// Errors are not reported here. The partition's leader writes to the chain and reports them.
+// Records that are not archived yet are no error here: the partition's leader reports its uploads.
 void DiskTrimmer::OnFound(const Due& due,
                           const absl::StatusOr<std::optional<archive::LastObject>>& last) {
   const HostedPtr hosted = due.hosted.lock();
-  if (stopped_ || hosted == nullptr || !last.ok() || !*last) return End();
+  if (stopped_ || hosted == nullptr || !last.ok() || !*last) return End(due, last.status());
   const archive::ObjectSummary& summary = (*last)->tail.summary;
   const archive::ChainEnd end = summary.end;
-  // A lagging replica checks again when it has caught up with the archive.
-  if (summary.chain.topic_id != hosted->spec.topic.id ||
-      end.offset > hosted->partition->high_watermark()) {
-    return End();
+  if (summary.chain.topic_id != hosted->spec.topic.id) {
+    return End(due, absl::FailedPreconditionError("the archive's folder belongs to another topic"));
   }
+  // A lagging replica checks again when it has caught up with the archive.
+  const bool lags = end.offset > hosted->partition->high_watermark();
+  if (lags || end.offset <= hosted->replica->log()->start_offset())
+    return End(due, absl::OkStatus());
+
   const broker::ShardExecutors& shard = dependencies_.node->host().executors(hosted->spec.group);
   env::Executor& reader = shard.reader != nullptr ? *shard.reader : *shard.disk;
   reader.Post([self = shared_from_this(), hosted, end, due] {
-    if (archive::CheckContinues(*hosted->replica->log(), end).ok()) {
-      hosted->partition->ApplyRetention(due.policy, std::min(due.before, end.offset));
+    const auto log = hosted->replica->log();
+    const absl::Status continues = archive::CheckContinues(*log, end);
+    if (continues.ok()) {
+      const Offset limit = std::min(due.before, end.offset);
+      hosted->partition->TrimBefore(log->RetentionStart(due.policy, limit), due.policy);
     }
-    self->dependencies_.loop->Post([self] { self->End(); });
+    self->dependencies_.loop->Post([self, due, continues] { self->End(due, continues); });
   });
 }
 
-void DiskTrimmer::End() {
+void DiskTrimmer::End(const Due& due, const absl::Status& status) {
+  due.duty->Report(status);
   --under_way_;
   TrimSome();
 }

@@ -12,7 +12,9 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -21,10 +23,12 @@
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/object_store.h"
+#include "telemetry/duties.h"
 
 namespace cairn::cluster {
 
 class Node;
+struct Metadata;
 
 class DiskTrimmer : public std::enable_shared_from_this<DiskTrimmer> {
  public:
@@ -45,6 +49,7 @@ class DiskTrimmer : public std::enable_shared_from_this<DiskTrimmer> {
   void Stop() {
     stopped_ = true;
     due_.clear();
+    duties_.clear();
   }
 
  private:
@@ -53,16 +58,19 @@ class DiskTrimmer : public std::enable_shared_from_this<DiskTrimmer> {
     std::weak_ptr<const broker::HostedReplica> hosted;
     log::RetentionPolicy policy;
     Offset before;
+    std::shared_ptr<telemetry::DutyItem> duty;  // shared with the next round
   };
 
+  void Choose(const Metadata& metadata);
   void TrimSome();
   void Trim(const Due& due, const broker::HostedReplica& hosted);
   void OnFound(const Due& due, const absl::StatusOr<std::optional<archive::LastObject>>& last);
-  void End();
+  void End(const Due& due, const absl::Status& status);
 
   const Dependencies dependencies_;
   bool stopped_ = false;
-  int64_t next_look_ms_ = 0;
+  std::optional<int64_t> looked_ms_;
+  std::map<GroupId, std::shared_ptr<telemetry::DutyItem>> duties_;  // of the last round
   std::deque<Due> due_;
   int under_way_ = 0;
 };

@@ -16,7 +16,7 @@ namespace {
 constexpr int64_t kWriteEveryMs = 60'000;
 // How long a deleted topic can be restored.
 constexpr int64_t kKeepDeletedMs = 7 * 86'400'000LL;
-constexpr int64_t kRemoveAgainMs = 3'600'000;  // when the store refuses
+constexpr int64_t kRemoveAgainMs = 60'000;  // after a failure
 
 // Returns the next folder of a deleted topic to remove, or "" after the last. The order is: chains,
 // bases, notes of the chains' starts.
@@ -67,12 +67,15 @@ void TopicListWriter::Poll() {
     last_.reset();  // another node takes over
     written_.reset();
     removal_ = absl::OkStatus();
+    list_duty_.Cancel();
+    removal_duty_.Cancel();
     return;
   }
   if (busy_) return;
   const bool may_write = std::exchange(flushes_next_, false) || NowMs() >= next_ms_;
   if (!may_write || (view == written_ && emptied_.empty())) return RemoveDeleted();
   busy_ = true;
+  list_duty_.MarkDue();
   if (last_) return Write(std::move(view));
   archive::FindTopicList(
       *dependencies_.store, view->metadata.cluster_id,
@@ -106,6 +109,7 @@ void TopicListWriter::Write(std::shared_ptr<const MetadataView> view) {
     return topic.deleted_ms && emptied_.contains(topic.id);
   });
   if (next.list == last_->list) {
+    list_duty_.Report(absl::OkStatus());
     written_ = std::move(view);
     emptied_.clear();
     busy_ = false;
@@ -119,6 +123,7 @@ void TopicListWriter::Put(archive::StoredTopicList next, std::shared_ptr<const M
       *dependencies_.store, view->metadata.cluster_id, next, dependencies_.clock->WallMs(),
       [self = shared_from_this(), next, view](const absl::StatusOr<env::PutResult>& put) mutable {
         if (!put.ok()) return self->Fail(put.status());
+        self->list_duty_.Report(absl::OkStatus());
         self->last_ = std::move(next);
         self->written_ = std::move(view);
         self->next_ms_ = self->NowMs() + kWriteEveryMs;
@@ -132,14 +137,16 @@ void TopicListWriter::RemoveDeleted() {
   if (!last_ || written_ == nullptr || !now_ms || NowMs() < next_removal_ms_) return;
   const archive::ArchivedTopic* const topic = last_->list.FindDeletedBefore(
       *now_ms - kKeepDeletedMs, written_->metadata.cluster_id, emptied_);
-  if (topic == nullptr) return;
+  if (topic == nullptr) return removal_duty_.Cancel();
   busy_ = true;
+  removal_duty_.MarkDue();
   dependencies_.confirm(
       [self = shared_from_this(), next_listed = written_->metadata.next_topic, deleted = *topic,
        folder = archive::TopicFolder(written_->metadata.cluster_id, topic->folder())](
           const MetadataGate::View& confirmed) {
         if (IsUnneeded(confirmed->metadata, next_listed, deleted, folder))
           return self->RemoveFolder(folder, deleted.id);
+        self->removal_duty_.Cancel();
         self->busy_ = false;
       });
 }
@@ -155,6 +162,7 @@ void TopicListWriter::RemoveFolder(std::string folder, const base::Uuid& topic) 
                               std::string next = FolderBehind(folder);
                               if (!next.empty()) return self->RemoveFolder(std::move(next), topic);
                               self->emptied_.insert(topic);
+                              self->removal_duty_.Report(absl::OkStatus());
                               self->Continue();
                             });
 }
@@ -169,6 +177,7 @@ void TopicListWriter::RemoveObjects(std::vector<env::ObjectInfo> objects) {
       [self = shared_from_this()](const absl::Status& status) {
         if (!status.ok()) return self->FailToRemove(status);
         self->removal_ = absl::OkStatus();
+        self->removal_duty_.Report(status);
         self->Continue();
       });
 }
@@ -182,7 +191,7 @@ void TopicListWriter::FailToRemove(const absl::Status& status) {
   busy_ = false;
   next_removal_ms_ = NowMs() + kRemoveAgainMs;
   removal_ = absl::IsUnavailable(status) ? absl::OkStatus() : status;
-  dependencies_.on_failure(status);
+  removal_duty_.Report(status);
 }
 
 void TopicListWriter::Fail(const absl::Status& status) {
@@ -191,7 +200,7 @@ void TopicListWriter::Fail(const absl::Status& status) {
   written_.reset();
   if (absl::IsAlreadyExists(status)) return Flush();
   next_ms_ = NowMs() + kWriteEveryMs;
-  dependencies_.on_failure(status);
+  list_duty_.Report(status);
 }
 
 }  // namespace cairn::cluster

@@ -23,6 +23,7 @@
 #include "cluster/metadata/metadata_gate.h"
 #include "env/clock.h"
 #include "env/object_store.h"
+#include "telemetry/duties.h"
 
 namespace cairn::cluster {
 
@@ -38,7 +39,7 @@ class TopicListWriter : public std::enable_shared_from_this<TopicListWriter> {
     std::function<std::shared_ptr<const MetadataView>()> metadata;
     // As MetadataGate::Confirm, but answers on the writer's executor.
     std::function<void(MetadataGate::Done)> confirm;
-    std::function<void(const absl::Status&)> on_failure;
+    std::shared_ptr<telemetry::DutyTable> duties;
   };
   explicit TopicListWriter(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
@@ -67,6 +68,10 @@ class TopicListWriter : public std::enable_shared_from_this<TopicListWriter> {
   void Fail(const absl::Status& status);
 
   const Dependencies dependencies_;
+  telemetry::DutyItem list_duty_{dependencies_.duties, telemetry::Duty::kArchiving,
+                                 "the list of topics"};
+  telemetry::DutyItem removal_duty_{dependencies_.duties, telemetry::Duty::kArchiveRetention,
+                                    "the objects of deleted topics"};
   bool busy_ = false;
   int64_t next_ms_ = 0;
   bool flushes_next_ = false;  // regardless of next_ms_

@@ -61,19 +61,25 @@ class TopicListWriterTest : public testing::Test {
     return stored;
   }
 
+  bool HasFailed() const {
+    return std::ranges::any_of(duties_->Rows(),
+                               [](const auto& row) { return row.error_age_ms.has_value(); });
+  }
+
   env::SimClock clock_;
   env::SimExecutor executor_{clock_};
   env::SimObjectStore store_{executor_};
   std::shared_ptr<const MetadataView> view_ = std::make_shared<MetadataView>(
       MetadataView{.metadata = {.cluster_id = base::Uuid::FromRandom(7, 7)}, .applied = {}});
   bool leads_ = true;
-  int failures_ = 0;
+  const std::shared_ptr<telemetry::DutyTable> duties_ =
+      std::make_shared<telemetry::DutyTable>(clock_);
   const std::shared_ptr<TopicListWriter> writer_ = std::make_shared<TopicListWriter>(
       TopicListWriter::Dependencies{.store = &store_,
                                     .clock = &clock_,
                                     .metadata = [this] { return leads_ ? view_ : nullptr; },
                                     .confirm = [this](auto done) { done(view_); },
-                                    .on_failure = [this](const absl::Status&) { ++failures_; }});
+                                    .duties = duties_});
 };
 
 TEST_F(TopicListWriterTest, WritesTheListWhenItHasChangedAtMostOnceAMinute) {
@@ -95,7 +101,7 @@ TEST_F(TopicListWriterTest, WritesTheListWhenItHasChangedAtMostOnceAMinute) {
   view_ = std::make_shared<MetadataView>(*view_);
   PollFor(200);
   EXPECT_EQ(Stored().number, 2);
-  EXPECT_EQ(failures_, 0);
+  EXPECT_FALSE(HasFailed());
 }
 
 TEST_F(TopicListWriterTest, AFlushDoesNotWaitForTheMinute) {
@@ -161,7 +167,7 @@ TEST_F(TopicListWriterTest, RemovesWhatWasDeletedAWeekAgo) {
   PollFor(70);
   EXPECT_EQ(Stored().list.Find("orders"), nullptr);
   EXPECT_EQ(store_.Objects().size(), 2 * kObjects + Stored().number);
-  EXPECT_EQ(failures_, 0);
+  EXPECT_FALSE(HasFailed());
 }
 
 TEST_F(TopicListWriterTest, ATopicThatLivesBetweenTwoWritesIsListedAsDeleted) {
@@ -248,7 +254,7 @@ TEST_F(TopicListWriterTest, TriesAgainWhenTheStoreIsAway) {
   AddTopic("orders");
   store_.SetFailure(absl::UnavailableError("no route"));
   PollFor(2);
-  EXPECT_EQ(failures_, 1);
+  EXPECT_TRUE(HasFailed());
   store_.SetFailure(absl::OkStatus());
   PollFor(60);
   EXPECT_EQ(Stored().number, 1);

@@ -18,7 +18,9 @@
 #include <vector>
 
 #include "base/gather.h"
+#include "base/strings.h"
 #include "cluster/coordination/coordinator_router.h"
+#include "telemetry/duties.h"
 
 namespace cairn::cluster {
 
@@ -156,6 +158,15 @@ class CoordinatedTopic : public CoordinatorRouter {
     if (coordinator->ended()) shard.coordinators.erase(partition);
   }
 
+  // The report lasts until the next attempt has had time to fail.
+  void ReportUnusable(Shard& shard, int32_t partition, const absl::Status& why) {
+    auto duty = std::make_unique<telemetry::DutyItem>(
+        routing_.node.duties(), telemetry::Duty::kCoordination,
+        base::StrCat("partition ", routing_.topic.name, "/", partition));
+    duty->SetFault(why);
+    shard.scope.After(kFailedNs + 5 * kCheckNs, [item = std::move(duty)] { item->Cancel(); });
+  }
+
   std::shared_ptr<Coordinator> Find(int32_t partition, kafka::ErrorCode& error) {
     Shard& shard = ShardOf(partition);
     const int64_t now_ns = routing_.node.clock().MonotonicNs();
@@ -179,6 +190,7 @@ class CoordinatedTopic : public CoordinatorRouter {
         shard.scope.Guard([this, &shard, partition](const absl::Status& why) {
           shard.unusable_until_ns[partition] = routing_.node.clock().MonotonicNs() + kFailedNs;
           on_failure_(partition, why);
+          ReportUnusable(shard, partition, why);
         }));
     shard.coordinators[partition] = coordinator;
     coordinator->Start();

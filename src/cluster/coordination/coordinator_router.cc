@@ -102,7 +102,7 @@ std::vector<int32_t> CoordinatorRouter::LedPartitions() const {
 }
 
 // Earlier releases let clients alter the topic: compaction stops the coordinators, and a shorter
-// retention erases their state. A command that fails is repeated by a later request.
+// retention erases their state.
 void CoordinatorRouter::RestoreSettings() const {
   const auto topic = routing_.node.DescribeTopic(routing_.topic.name);
   if (!topic.ok() || !broker::IsInternal(*topic)) return;
@@ -111,6 +111,7 @@ void CoordinatorRouter::RestoreSettings() const {
   command.settings = routing_.settings;
   if (broker::Apply(topic->settings, command.settings) == topic->settings) return;
   command.settings.own = broker::SetBy(command.settings);
+  // A command that fails is repeated by a later request.
   routing_.node.commands().Run(std::move(command),
                                [](const absl::StatusOr<CommandResult>& /*result*/) {});
 }

@@ -115,6 +115,7 @@ void GapWriter::Append(const Hosted& hosted, std::vector<log::Batch> markers) {
                count = markers.size()](const absl::StatusOr<Offset>& next) {
     // An append can also fail later, on a full disk.
     core_.scope.After((next.ok() ? 10 : 1) * kGapRetryNs, [this, group] { Retry(group); });
+    // The attempt is repeated, and `cluster why` names the partition until its gap is committed.
     if (!next.ok()) return;
     core_.Event(EventLevel::kWarn, "offsets skipped after an accepted loss",
                 {{"group", core_.metadata()->metadata.GroupText(group)},

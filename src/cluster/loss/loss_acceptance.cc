@@ -339,6 +339,7 @@ void LossAcceptance::AwaitGaps(const SharedRound& round, int64_t deadline_ms) {
     auto count_missing = [due = std::move(of_node)](size_t& count,
                                                     const absl::StatusOr<ReplicaEnds>& ends) {
       count += due.size();
+      // The gaps of a node that does not answer count as missing.
       if (!ends.ok()) return;
       for (const ReplicaEnd& end : ends->replicas) {
         const auto gap = due.find(end.group);

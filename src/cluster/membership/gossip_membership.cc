@@ -285,7 +285,9 @@ void GossipMembership::Look() {
   if (left_) return;
   JoinMore();
   FollowRemovals();
-  if (dependencies_.clock->MonotonicNs() - saved_ns_ >= kSaveNs) SaveSnapshot();
+  if (dependencies_.clock->MonotonicNs() - saved_ns_ < kSaveNs) return;
+  SaveSnapshot();
+  if (is_keyring_unsaved_) SaveKeyring();
 }
 
 gossip::Tags GossipMembership::TagsNow() const {
@@ -505,6 +507,7 @@ void GossipMembership::FollowRemovals() {
   }
   for (const std::string& name : removed) {
     Event(EventLevel::kInfo, "forgetting a removed member", {{"name", name}});
+    // After an error the member is still listed, and the next check tries again.
     gossip_->With([&](Serf& serf) { return serf.ForceLeave(name, /*prune=*/true); }).IgnoreError();
   }
 }
@@ -522,26 +525,26 @@ void GossipMembership::SaveSnapshot() {
     known_ = snapshot.members;
   }
   std::string encoded = EncodeSnapshot(snapshot);
-  if (encoded == saved_snapshot_) return;
+  if (encoded == saved_snapshot_ && !is_snapshot_unsaved_) return;
+  is_snapshot_unsaved_ = false;
   saved_snapshot_ = encoded;
   dependencies_.files->Post([self = shared_from_this(), encoded = std::move(encoded)] {
     const absl::Status written =
         WriteGossipSnapshot(*self->dependencies_.fs, self->options_.snapshot_file, encoded);
-    if (written.ok()) return;
-    self->Event(EventLevel::kWarn, "gossip snapshot", {{"error", std::string(written.message())}});
+    self->is_snapshot_unsaved_ = !written.ok();
+    self->snapshot_duty_.Report(written);
   });
 }
 
 void GossipMembership::SaveKeyring() {
   // The data directory may not be locked yet. Attach then writes the keyring.
   if (node_ == nullptr || gossip_ == nullptr || !gossip_->serf().keyring().enabled()) return;
+  is_keyring_unsaved_ = false;
   dependencies_.files->Post([self = shared_from_this(), keys = gossip_->serf().keyring().keys()] {
     const absl::Status written =
         WriteKeyring(*self->dependencies_.fs, self->options_.keyring_file, keys);
-    if (written.ok()) return;
-    self->Event(EventLevel::kError, "gossip keyring not written",
-                {{"error", std::string(written.message())},
-                 {"hint", "this node will revert to its previous keys after a restart"}});
+    self->is_keyring_unsaved_ = !written.ok();
+    self->keyring_duty_.Report(written);
   });
 }
 

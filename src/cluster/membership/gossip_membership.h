@@ -14,6 +14,7 @@
 // the resolver use `files`; everything else runs on the network's executor.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -39,6 +40,7 @@
 #include "env/network.h"
 #include "env/random.h"
 #include "gossip/transport/gossip_node.h"
+#include "telemetry/duties.h"
 
 namespace cairn::cluster {
 
@@ -93,6 +95,7 @@ class GossipMembership : public std::enable_shared_from_this<GossipMembership> {
     // Resolves a host name to IP addresses. Blocking; called on `files`.
     std::function<absl::StatusOr<std::vector<std::string>>(const std::string& host)> resolve;
     EventSink events;
+    std::shared_ptr<telemetry::DutyTable> duties = nullptr;
   };
 
   // Binds and begins to gossip. Blocks while it binds. Errors: ALREADY_EXISTS when the address is
@@ -177,6 +180,13 @@ class GossipMembership : public std::enable_shared_from_this<GossipMembership> {
   std::set<std::string> strangers_;  // members of other clusters, by name and cluster
   std::vector<gossip::SerfSnapshot::Known> known_;  // the members in the last snapshot
   std::string saved_snapshot_;
+  // Set on the files' executor when a write has failed.
+  std::atomic<bool> is_snapshot_unsaved_{false};
+  std::atomic<bool> is_keyring_unsaved_{false};
+  telemetry::DutyItem snapshot_duty_{dependencies_.duties, telemetry::Duty::kNodeState,
+                                     "the gossip snapshot"};
+  telemetry::DutyItem keyring_duty_{dependencies_.duties, telemetry::Duty::kNodeState,
+                                    "the gossip keyring, which a restart would revert"};
   struct Since {
     gossip::MemberStatus status = gossip::MemberStatus::kNone;
     int64_t ms = 0;

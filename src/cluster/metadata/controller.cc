@@ -22,6 +22,7 @@ constexpr Term kFirstTerm{1};
 constexpr Index kFirstIndex{1};
 // The pause before an unreadable log is read again.
 constexpr int64_t kApplyPauseNs = 500'000'000;
+constexpr int64_t kSnapshotRetryNs = 10'000'000'000;
 
 // True if a retry cannot help, because the stored data is at fault and not the device.
 bool IsForGood(const absl::Status& stuck) {
@@ -283,16 +284,26 @@ consensus::Replica::Owner::BeforeReset Controller::OnReset(Offset start, const s
 void Controller::MaybeCompact() {
   if (compacting_ || applied_since_snapshot_ < dependencies_.log.compact_every) return;
   compacting_ = true;
+  Compact();
+}
+
+void Controller::Compact() {
   applied_since_snapshot_ = 0;
+  snapshot_duty_.MarkDue();
   replica_->RunOnLog(
       [file = snapshot_, applied = applied_,
        encoded = MetadataSnapshot::Encode(applied_, metadata_)](log::Log& log) {
         CAIRN_RETURN_IF_ERROR(file->Write(applied, encoded));
         return log.DeletePrefix(applied);
       },
-      // After a failure, the next attempt follows after as many commands again. Until then the log
-      // is only longer than necessary.
-      [this](const absl::Status&) { compacting_ = false; });
+      [this](const absl::Status& status) {
+        snapshot_duty_.Report(status);
+        compacting_ = !status.ok();
+        if (status.ok()) return;
+        dependencies_.loop->PostAfter(kSnapshotRetryNs, [weak = weak_from_this()] {
+          if (const auto self = weak.lock()) self->Compact();
+        });
+      });
 }
 
 }  // namespace cairn::cluster

@@ -33,6 +33,7 @@
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/file_system.h"
+#include "telemetry/duties.h"
 
 namespace cairn::cluster {
 
@@ -61,6 +62,7 @@ class Controller final : public consensus::Replica::Owner,
     env::Executor* loop;
     std::string data_dir;
     MetadataLogOptions log = {};
+    std::shared_ptr<telemetry::DutyTable> duties = nullptr;
   };
   // Callbacks run on the loop, after each change.
   struct Listener {
@@ -144,6 +146,7 @@ class Controller final : public consensus::Replica::Owner,
   void Publish();
   void Tell();
   void MaybeCompact();
+  void Compact();
 
   const Dependencies dependencies_;
   const Listener listener_;
@@ -157,7 +160,9 @@ class Controller final : public consensus::Replica::Owner,
   absl::Status stuck_;
   bool caught_up_ = false;  // the replica; `informed_` follows when its commands are applied
   std::atomic<bool> informed_{false};
-  bool compacting_ = false;
+  bool compacting_ = false;  // or waiting to try again
+  telemetry::DutyItem snapshot_duty_{dependencies_.duties, telemetry::Duty::kSnapshots,
+                                     "the cluster's metadata"};
   uint64_t applied_since_snapshot_ = 0;  // commands
   std::map<Offset, Done> proposals_;     // by the offset of the command
   std::multimap<Offset, absl::AnyInvocable<void()>> waiting_;

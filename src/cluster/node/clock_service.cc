@@ -31,7 +31,8 @@ absl::StatusOr<std::shared_ptr<ClockWatch>> ClockService::MakeWatch() {
           .stable = core_.stable.get(),
           .self = core_.directory->identity().node,
           .newest_record_ms = [this] { return NewestRecordMs(); },
-          .on_change = [this](const std::string& trouble) { OnClock(trouble); }},
+          .on_change = [this](const std::string& trouble) { OnClock(trouble); },
+          .duties = core_.duties},
       clock_right_ms, core_.last_run_ms);
 }
 

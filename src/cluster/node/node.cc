@@ -141,7 +141,9 @@ absl::Status Node::Start() {
           .admit_on_one_disk =
               [this](GroupId group) {
                 return AdmitOnOneDisk(core_.gate->newest()->metadata, group);
-              }},
+              },
+          .on_excess = [this](GroupId group) { retention_->RequestPass(group); },
+          .duties = core_.duties},
       core_.options.broker, core_.options.timeouts);
   core_.disk_watch = std::make_shared<DiskWatch>(DiskWatch::Dependencies{
       .fs = core_.dependencies.fs,
@@ -165,7 +167,8 @@ absl::Status Node::Start() {
                                .clock = core_.dependencies.clock,
                                .loop = &core_.loop(),
                                .data_dir = core_.options.broker.data_dir,
-                               .log = core_.options.metadata_log},
+                               .log = core_.options.metadata_log,
+                               .duties = core_.duties},
       Controller::Listener{
           .on_metadata = [this](const auto& view) { OnMetadata(view); },
           .on_leader = [this](NodeId leader) { commands_.OnControllerLeader(leader); },
@@ -268,12 +271,7 @@ absl::Status Node::StartMember(NodeId first_voter) {
           .self = core_.id(),
           .producers_before = [this](const broker::ReplicaSpec& spec,
                                      auto done) { FindProducersBefore(spec, std::move(done)); },
-          .not_removed =
-              [this](GroupId group, const absl::Status& why) {
-                core_.Event(EventLevel::kWarn, "replica not removed yet",
-                            {{"group", core_.metadata()->metadata.GroupText(group)},
-                             {"error", std::string(why.message())}});
-              },
+          .duties = core_.duties,
           .prepare = std::bind_front(&LossLoader::Prepare, &loss_acceptance_->loader())},
       core_.held, floor);
   core_.others_at_start.clear();
@@ -363,6 +361,7 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
             core_.arranger->Tidy();
             joining_->GreetOthers();
             registration_->Poll();
+            if (UsesTransactions(core_.metadata()->metadata)) RequireTransactions();
           }});
   repair_service_->Start();
   MakeCompactor();
@@ -402,12 +401,7 @@ void Node::MakeCompactor() {
             return announced.term > known.term ? announced.leader : known.leader;
           },
       .begin_anew = [this](GroupId group) { core_.arranger->BeginAnew(group); },
-      .on_failure =
-          [this](GroupId group, const absl::Status& why) {
-            core_.Event(EventLevel::kWarn, "compaction failed, to be tried again",
-                        {{"group", core_.metadata()->metadata.GroupText(group)},
-                         {"error", std::string(why.message())}});
-          },
+      .duties = core_.duties,
       .limits = core_.options.compaction,
       .counters = &compaction_counters_});
 }
@@ -447,10 +441,8 @@ void Node::RequireTransactions() {
   if (requires_transactions_.exchange(true)) return;
   core_.host->opener(kControllerGroup).Post([this] {
     const absl::Status saved = core_.directory->Require(broker::kTransactionsRequirement);
-    if (saved.ok()) return;
-    requires_transactions_ = false;  // the next change of the metadata tries again
-    core_.Event(EventLevel::kWarn, "cannot raise the format of the data directory",
-                {{"error", std::string(saved.message())}});
+    format_duty_.Report(saved);
+    if (!saved.ok()) requires_transactions_ = false;  // the next tidying tries again
   });
 }
 
@@ -488,6 +480,7 @@ void Node::HandOver() {
     broker::WaitGroup unanswered(others.size());
     // Without the farewell, the next leader would hand leadership back while this node answers.
     for (const NodeId other : others) {
+      // A node that does not hear it notices the stop a little later.
       core_.peers.Call<calls::Farewell>(
           other, {}, [&](const absl::Status& /*heard*/) { unanswered.Arrive(); });
     }
@@ -495,6 +488,7 @@ void Node::HandOver() {
   }
   core_.host->HandOver();
   if (core_.member && core_.controller->replica().is_leader()) {
+    // Without a successor, the other nodes hold an election.
     core_.loop().Post([this] { core_.controller->replica().Transfer(NodeId()).IgnoreError(); });
   }
 }
@@ -541,6 +535,7 @@ void Node::Stop() {
   if (core_.member) {
     running.Add(1);
     core_.loop().Post([&] {
+      // A log that could not be closed cleanly is recovered by the next start.
       core_.controller->replica().Stop(nullptr, [&](const absl::Status&) { running.Arrive(); });
     });
     running.Wait();

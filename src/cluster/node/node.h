@@ -82,6 +82,7 @@ class Node final : public broker::Broker {
   Tenants& tenants() { return tenants_; }
   MirrorLags& mirror_lags() { return mirror_lags_; }
   const MirrorLags& mirror_lags() const { return mirror_lags_; }
+  const std::shared_ptr<telemetry::DutyTable>& duties() const { return core_.duties; }
   Retention& retention() { return *retention_; }
   ClockService& clock_service() { return *clock_service_; }
   LossAcceptance& loss_acceptance() { return *loss_acceptance_; }
@@ -185,6 +186,7 @@ class Node final : public broker::Broker {
   PartitionTotals CountPartitions() const;
   const broker::BrokerOptions& broker_options() const { return core_.options.broker; }
   DiskState disk() const { return core_.disk_watch->state(); }
+  bool IsLowOnSpace() const { return core_.IsLowOnSpace(); }
   // Free space on the data directory's disk. Blocking. Errors: those of the FileSystem.
   absl::StatusOr<uint64_t> FreeDiskBytes() const {
     return core_.dependencies.fs->FreeBytes(core_.options.broker.data_dir);
@@ -252,6 +254,8 @@ class Node final : public broker::Broker {
   CompactionCounters compaction_counters_;
   bool gossips_ = false;                            // the membership knows this node
   std::atomic<bool> requires_transactions_{false};  // the data directory does, or is about to
+  telemetry::DutyItem format_duty_{core_.duties, telemetry::Duty::kNodeState,
+                                   "the format of the data directory"};
 };
 
 }  // namespace cairn::cluster

@@ -53,6 +53,9 @@ NodeCore::NodeCore(NodeDependencies given, NodeOptions node_options)
     : clock(*given.clock),
       dependencies(WithClock(std::move(given), clock)),
       options(std::move(node_options)),
+      duties(dependencies.duties != nullptr
+                 ? dependencies.duties
+                 : std::make_shared<telemetry::DutyTable>(clock.machine())),
       run(env::RandomUuid(*dependencies.random)),
       scope(FirstLoop(dependencies)),
       peers({.self = [this] { return id(); },
@@ -93,6 +96,14 @@ NodeId NodeCore::ControllerToCall() const {
   const consensus::RaftReplica& replica = controller->replica();
   const NodeId reported = answering.contacts()->ReportedController(replica.published_term());
   return reported != NodeId() && reported != id() ? reported : replica.leader();
+}
+
+bool NodeCore::IsLowOnSpace() const {
+  constexpr uint64_t kLowPartOfDisk = 20;
+  if (host->disk_full()) return true;
+  const DiskState disk = disk_watch->state();
+  if (!disk.free_bytes || !disk.use) return false;
+  return *disk.free_bytes < (*disk.free_bytes + disk.use->used_bytes) / kLowPartOfDisk;
 }
 
 void NodeCore::Wake() {

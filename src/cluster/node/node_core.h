@@ -96,6 +96,9 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   // The addresses where this node may ask to be let in.
   std::vector<std::string> JoinCandidates() const;
 
+  // True while the disk is full, or nearly so.
+  bool IsLowOnSpace() const;
+
   // Errors: UNAVAILABLE with SHUTTING_DOWN.
   absl::Status CheckRunning() const;
   // Like CheckRunning, but stays OK during a stop, so that accepted requests are answered.
@@ -138,6 +141,7 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   NodeClock clock;
   const NodeDependencies dependencies;  // with `clock` as its clock
   const NodeOptions options;
+  const std::shared_ptr<telemetry::DutyTable> duties;  // shared with its items
   // Identifies this process. A process with the same node id and another run has a copy of the data
   // directory.
   const base::Uuid run;

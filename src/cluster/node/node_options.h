@@ -20,6 +20,7 @@
 #include "consensus/peer/peer_transport.h"
 #include "env/key_value_store.h"
 #include "security/super_users.h"
+#include "telemetry/duties.h"
 #include "telemetry/tracer.h"
 
 namespace cairn::cluster {
@@ -103,6 +104,8 @@ struct NodeDependencies {
   std::function<void(Peers& peers)> add_methods = {};
   // The connections of the shards to other nodes. Empty only for a node that has no peers.
   std::vector<consensus::PeerTransport::Lane> lanes = {};
+  // Shared with the parts of the process that start earlier. Null: the node creates it.
+  std::shared_ptr<telemetry::DutyTable> duties = nullptr;
 };
 
 }  // namespace cairn::cluster

@@ -67,11 +67,14 @@ void Registration::RememberLostNodes(const Metadata& metadata) {
     if (remembered_lost_.insert(id).second) lost.insert(id);
   }
   if (lost.empty()) return;
+  auto on_stored = core_.scope.Bind([this, lost](const absl::Status& status) {
+    lost_nodes_duty_.Report(status);
+    if (status.ok()) return;
+    for (const NodeId node : lost) remembered_lost_.erase(node);
+  });
   core_.host->opener(kControllerGroup)
-      .Post([stable = core_.stable.get(), lost, retry = core_.scope.Bind([this, lost] {
-        for (const NodeId node : lost) remembered_lost_.erase(node);
-      })]() mutable {
-        if (!stable->AddLostNodes(lost).ok()) retry();
+      .Post([stable = core_.stable.get(), lost, then = std::move(on_stored)]() mutable {
+        then(stable->AddLostNodes(lost));
       });
 }
 

@@ -72,6 +72,8 @@ class Registration {
   bool updates_ = false;                    // the command of NextUpdate is under way
   std::optional<StopLease> earlier_lease_;  // of the last run; absent: not known yet
   std::set<NodeId> remembered_lost_;
+  telemetry::DutyItem lost_nodes_duty_{core_.duties, telemetry::Duty::kNodeState,
+                                       "the list of lost nodes"};
   base::Uuid claimed_by_;  // the cluster that this one gives way to
 };
 

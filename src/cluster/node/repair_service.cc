@@ -112,6 +112,12 @@ std::shared_ptr<Repairer> RepairService::MakeRepairer() {
                                  : "damaged log repaired",
                         {{"group", core_.metadata()->metadata.GroupText(group)},
                          {failed ? "error" : "what", words}});
+          },
+      .new_duty =
+          [this](GroupId group) {
+            return std::make_unique<telemetry::DutyItem>(
+                core_.duties, telemetry::Duty::kRepair,
+                core_.metadata()->metadata.GroupText(group));
           }});
 }
 

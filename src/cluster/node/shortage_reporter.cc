@@ -4,11 +4,9 @@
 
 #include "base/error_info.h"
 #include "base/strings.h"
-#include "cluster/archive/archive_reads.h"
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/features.h"
 #include "cluster/replicas/arranger.h"
-#include "cluster/replicas/compactor.h"
 #include "cluster/upkeep/clock_watch.h"
 #include "consensus/raft/raft_replica.h"
 
@@ -32,12 +30,6 @@ std::string PossibleLoss(const NodeCore& core) {
                       core.metadata()->metadata.GroupText(groups.front()),
                       groups.size() > 1 ? base::StrCat(" and ", groups.size() - 1, " more") : "",
                       ", which had no other replica; the node's log has the offsets");
-}
-
-// `reads` null: there is no archive.
-std::string ArchiveTrouble(const std::shared_ptr<ArchiveReads>& reads) {
-  const std::string words = reads == nullptr ? "" : reads->trouble();
-  return words.empty() ? "" : base::StrCat("its archive: ", words);
 }
 
 // The oldest transaction that has been open for long in a partition that the node leads.
@@ -106,13 +98,20 @@ void ShortageReporter::LookAtDisk() {
 void ShortageReporter::TellShortage(std::vector<std::string> more_lines) {
   std::string words = Shortage();
   more_lines.push_back(tenants_.Trouble());
+  // These come last, because releases before 0.7 cut a long report.
+  for (std::string& line : duties_.Poll()) more_lines.push_back(std::move(line));
   for (const std::string& line : more_lines) {
     if (!line.empty()) words += base::StrCat(words.empty() ? "" : "\n", line);
   }
-  if (words.empty() && !std::exchange(reported_shortage_, false)) return;
-  reported_shortage_ = !words.empty();
   core_.shortages.Take(core_.id(), words, core_.NowMs());
-  for (const NodeId node : core_.OtherMembers()) core_.peers.Notify<calls::Shortage>(node, words);
+
+  // The controller also needs to hear that nothing is wrong.
+  const bool tells_all = !words.empty() || reported_shortage_;
+  reported_shortage_ = !words.empty();
+  const NodeId controller = core_.ControllerToCall();
+  for (const NodeId node : core_.OtherMembers()) {
+    if (tells_all || node == controller) core_.peers.Notify<calls::Shortage>(node, words);
+  }
 }
 
 // Returns one line for each cause, or "" if the node lacks nothing.
@@ -144,10 +143,6 @@ std::string ShortageReporter::Shortage() const {
                      core_.metadata()->metadata.GroupText(*group)));
     return shortage;
   }
-  if (const std::string compaction = core_.compactor->trouble(); !compaction.empty()) {
-    add(compaction);
-    return shortage;
-  }
   // Damage is left out: the Repairer reports it.
   for (const auto& hosted : core_.host->Troubled()) {
     const bool opened = hosted->replica != nullptr;
@@ -160,7 +155,6 @@ std::string ShortageReporter::Shortage() const {
                               base::StdView(hosted->status.message())));
     return shortage;
   }
-  add(ArchiveTrouble(core_.archive_reads()));
   return shortage;
 }
 

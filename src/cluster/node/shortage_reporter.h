@@ -1,5 +1,5 @@
 // ShortageReporter: tells all nodes when this node lacks a resource, such as disk space or a
-// correct clock.
+// correct clock, or has a problem with a duty.
 //
 // Belongs to the controller's loop.
 #pragma once
@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/node/duty_reporter.h"
 #include "cluster/node/node_core.h"
 #include "cluster/node/tenants.h"
 
@@ -25,6 +26,7 @@ class ShortageReporter {
 
   NodeCore& core_;
   const Tenants& tenants_;
+  DutyReporter duties_{core_};
   bool reported_shortage_ = false;
 };
 

@@ -63,7 +63,8 @@ using Farewell = PeerCall<12, NoPayload, NoPayload, 200>;
 // The handshake carries the sender's address. The answer lists the addresses of the nodes that the
 // receiver has met, one per line.
 using Greeting = PeerCall<13, NoPayload, std::string, 5'000, PeerCallers::kAnyone>;
-// The resources that the sender has run out of, to all nodes; empty once when the shortage ends.
+// The sender's problems, to all nodes every second; empty once when they end. At feature level 7,
+// the controller also gets the empty report every second.
 using Shortage = PeerCall<14, std::string, NoPayload, 5'000>;
 // The receiver's wall clock.
 using Clock = PeerCall<16, NoPayload, Legacy<int64_t, EncodeWallMs, DecodeWallMs>, 5'000>;

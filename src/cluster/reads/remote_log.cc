@@ -65,6 +65,7 @@ bool RemoteLog::KnowsEnds() {
     if (std::exchange(asks_for_ends_, true)) return false;
   }
   // The callback keeps this log alive until its reader asks again.
+  // After an error, that reader asks again and gets the error itself.
   Ask({.await_end = true}, [self = shared_from_this()](const absl::StatusOr<ReadAnswer>&) {
     {
       const base::MutexLock lock(self->mutex_);

@@ -274,6 +274,10 @@ void Arranger::Remove(GroupId group, const absl::Status& why) {
   CAIRN_DCHECK(WasDeleted(view_->metadata, group) || lives_.at(group).departure.has_value(),
                "a replica is deleted only with its topic, or after its group has removed it");
   lives_[group].state = State::kRemoving;
+  const auto duty =
+      removal_duties_.try_emplace(group, dependencies_.duties, telemetry::Duty::kReplicaRemoval,
+                                  view_->metadata.GroupText(group));
+  duty.first->second.MarkDue();
   to_remove_.emplace_back(group, why);
   RemoveNext();
 }
@@ -306,14 +310,14 @@ void Arranger::OnRemoved(GroupId group, const absl::Status& removed) {
   CAIRN_DCHECK(lives_.at(group).state == State::kRemoving, "a replica takes one step at a time");
   --removing_;
   if (!scope_.stopped()) RemoveNext();
+  removal_duties_.at(group).Report(removed);
   if (removed.ok()) {
+    removal_duties_.erase(group);
     lives_.erase(group);
     return Arrange(group);  // it may be wanted again
   }
-  Life& life = lives_[group];
-  life.state = State::kRefused;
+  lives_[group].state = State::kRefused;
   restless_.insert(group);
-  if (!std::exchange(life.refusal_logged, true)) dependencies_.not_removed(group, removed);
 }
 
 void Arranger::AskGroup(GroupId group, const Life& life, const PartitionInfo& partition) {

@@ -37,6 +37,7 @@
 #include "consensus/raft/stable_store.h"
 #include "env/executor.h"
 #include "env/scope.h"
+#include "telemetry/duties.h"
 
 namespace cairn::cluster {
 
@@ -56,8 +57,7 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
     // Reads the producer states of a restored partition's archived records, for
     // broker::ReplicaSpec::producers. Answers on any thread.
     std::function<void(const broker::ReplicaSpec&, ProducersDone)> producers_before;
-    // Called once when the disk refuses to remove a replica.
-    std::function<void(GroupId, const absl::Status&)> not_removed;
+    std::shared_ptr<telemetry::DutyTable> duties;
     // Runs on the opener before a replica is opened, and passes its spec on to `open`, there too.
     std::function<void(broker::ReplicaSpec, std::function<void(const broker::ReplicaSpec&)> open)>
         prepare;
@@ -98,7 +98,6 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
     uint64_t parting = 0;  // numbers the departures, to detect late answers
     // of a replica that is being removed
     std::optional<consensus::StableStore::Departure> departure;
-    bool refusal_logged = false;
     bool begins_anew = false;                    // BeginAnew
     consensus::ForcedConfiguration forced = {};  // confirmed, for the next opening only
   };
@@ -134,6 +133,7 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
   uint64_t next_parting_ = 1;
   std::deque<std::pair<GroupId, absl::Status>> to_remove_;  // waiting for their turn
   size_t removing_ = 0;
+  std::map<GroupId, telemetry::DutyItem> removal_duties_;
 };
 
 }  // namespace cairn::cluster

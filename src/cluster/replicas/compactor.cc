@@ -31,10 +31,6 @@ constexpr uint64_t kMinPassFreeBytes = 512 << 10;
 // from the start, it may use part of the reserve, which exists for operations that free space.
 constexpr uint64_t kPassFloorBytes = 2 * consensus::kReservedFreeBytes;
 constexpr uint64_t kReservePassFloorBytes = consensus::kReservedFreeBytes / 2;
-// A lack of disk space is reported sooner than other delays.
-constexpr int64_t kNoRoomReportMs = 30'000;
-// Operators are told when a log has waited this long for its pass.
-constexpr int64_t kWaitingReportMs = 3'600'000;
 
 // A log of a few control entries brings no old record back.
 bool IsEmpty(const log::Log& log) { return log.end_offset() == log.first().offset; }
@@ -118,9 +114,9 @@ class Compactor::Pass : public std::enable_shared_from_this<Pass> {
   absl::Status CheckRoom() const {
     const uint64_t unfinished = cleaning_->written_bytes() - adopted_bytes_;
     if (unfinished < kMinPassFreeBytes) return absl::OkStatus();
-    const auto free = owner_->dependencies_.fs->FreeBytes(log_->options().directory);
-    if (!free.ok() || *free >= floor_bytes_) return absl::OkStatus();
-    return absl::ResourceExhaustedError(base::StrCat("too little space for compaction: ", *free,
+    const uint64_t free = owner_->UsableBytes(*log_);
+    if (free >= floor_bytes_) return absl::OkStatus();
+    return absl::ResourceExhaustedError(base::StrCat("too little space for compaction: ", free,
                                                      " bytes are free after ", unfinished,
                                                      " bytes of a new segment"));
   }
@@ -206,6 +202,11 @@ env::Executor& Compactor::ReaderOf(GroupId group) const {
   return shard.reader != nullptr ? *shard.reader : *shard.disk;
 }
 
+uint64_t Compactor::UsableBytes(const log::Log& log) const {
+  const consensus::DiskReserve& reserve = dependencies_.host->counters().raft.reserve;
+  return reserve.UsableBytes(*dependencies_.fs, log.options().directory);
+}
+
 void Compactor::Poll(const Metadata& metadata, bool may_clean) {
   CAIRN_DCHECK_ON(scope_.executor());
   if (scope_.stopped()) return;
@@ -233,7 +234,12 @@ void Compactor::Poll(const Metadata& metadata, bool may_clean) {
     }
     const bool reset = place.state && place.state->generation != log->generation();
     if (place.log.lock() != log || reset) {
-      place = {.log = log};
+      auto duty = std::move(place.duty);
+      if (duty == nullptr) {
+        duty = std::make_unique<telemetry::DutyItem>(
+            dependencies_.duties, telemetry::Duty::kCompaction, metadata.GroupText(group));
+      }
+      place = {.log = log, .duty = std::move(duty)};
       LoadState(group, log);
     }
     if (place.state) place.state->Age(passed_ms);
@@ -261,10 +267,11 @@ void Compactor::Poll(const Metadata& metadata, bool may_clean) {
     const auto plan = PlanFor(hosted, topic->settings, place);
     if (!plan) {
       place.due_ms.reset();
-      place.no_room = false;
+      place.duty->Cancel();
       continue;
     }
     if (!place.due_ms) place.due_ms = now_ms;
+    place.duty->MarkDue();
     candidates_.emplace_back(hosted->spec.group, topic->settings);
   }
   BeginNext();
@@ -336,7 +343,9 @@ void Compactor::LoadState(GroupId group, const std::shared_ptr<const log::Log>& 
       if (place == self->places_.end() || place->second.log.lock() != log) return;
       if (state.ok()) {
         place->second.state = *state;
+        place->second.duty->Cancel();
       } else {
+        place->second.duty->Report(state.status());
         place->second.log.reset();  // the next Look reads it again
       }
     });
@@ -407,17 +416,6 @@ void Compactor::CleanUpTo(GroupId group, Offset offset) {
   });
 }
 
-std::string Compactor::trouble() const {
-  CAIRN_DCHECK_ON(scope_.executor());
-  const bool no_room = std::ranges::any_of(places_, [this](const auto& one) {
-    const Place& place = one.second;
-    return place.no_room && place.due_ms && looked_ms_ - *place.due_ms >= kNoRoomReportMs;
-  });
-  if (no_room) return "its disk has too little space for compaction";
-  if (dependencies_.counters->waiting_ms < kWaitingReportMs) return "";
-  return "its log compaction is more than an hour behind";
-}
-
 // ---- passes ----
 
 std::optional<log::CleaningPlan> Compactor::PlanFor(const Hosted& hosted,
@@ -478,12 +476,9 @@ std::optional<log::CleaningPlan> Compactor::PlanFor(const Hosted& hosted,
 void Compactor::Begin(const Hosted& hosted, const log::CleaningPlan& plan) {
   last_ = hosted->spec.group;
   Place& place = places_[last_];
-  // If the free space is unknown, the pass is tried.
-  const uint64_t free =
-      dependencies_.fs->FreeBytes(hosted->log()->options().directory).value_or(UINT64_MAX);
+  const uint64_t free = UsableBytes(*hosted->log());
   if (free < kMinPassFreeBytes) {
-    place.no_room = true;
-    return;
+    return place.duty->Report(absl::ResourceExhaustedError("too little space for compaction"));
   }
   const uint64_t floor_bytes =
       free < 2 * kPassFloorBytes ? kReservePassFloorBytes : kPassFloorBytes;
@@ -502,24 +497,24 @@ void Compactor::OnPassDone(GroupId group, const log::Log* log, const absl::Statu
   if (place == places_.end() || !place->second.state || place->second.log.lock().get() != log) {
     return;
   }
-  place->second.no_room = absl::IsResourceExhausted(status);
   if (!status.ok()) {
     // The log was closed or removed, or begins later by now.
     const bool passing = absl::IsAborted(status) || absl::IsUnavailable(status) ||
                          absl::IsNotFound(status) || absl::IsOutOfRange(status);
     int64_t pause_ms = passing ? kChangedLogPauseMs : kFailedPassPauseMs;
-    if (place->second.no_room) {
+    if (absl::IsResourceExhausted(status)) {
       const int64_t wasted_ms = NowMs() - place->second.next_ms;  // which Begin has set
       pause_ms = std::clamp(kNoRoomPauseFactor * wasted_ms, kMinNoRoomPauseMs, pause_ms);
     }
     place->second.next_ms = NowMs() + pause_ms;
-    if (!passing) dependencies_.on_failure(group, status);
+    if (!passing) place->second.duty->Report(status);  // otherwise it only stays due
     return;
   }
   // Marks may have come meanwhile.
   state.marks = place->second.state->marks;
   place->second.state = std::move(state);
   place->second.due_ms.reset();
+  place->second.duty->Report(status);
   reported_ms_ = 0;  // report at once, so that the leader can move the mark
 }
 

@@ -31,6 +31,7 @@
 #include "env/file_system.h"
 #include "env/scope.h"
 #include "log/log_cleaning.h"
+#include "telemetry/duties.h"
 
 namespace cairn::cluster {
 
@@ -47,7 +48,7 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
     std::function<NodeId(GroupId)> leader;
     // This node is no member of the Raft group, and has to give up its log before it joins again.
     std::function<void(GroupId)> begin_anew;
-    std::function<void(GroupId, const absl::Status&)> on_failure;
+    std::shared_ptr<telemetry::DutyTable> duties;
     CompactionLimits limits;
     CompactionCounters* counters;
   };
@@ -63,8 +64,6 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
   // Asks for a pass up to `offset`, because a replica that is clean that far needs entries from
   // this replica.
   void CleanUpTo(GroupId group, Offset offset);
-  // Explains why a log has waited long for its pass, or returns "".
-  std::string trouble() const;
 
  private:
   class Pass;
@@ -79,9 +78,9 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
     int64_t next_ms = 0;            // no pass before this time, after a failure
     int64_t marked_ms = 0;          // when a pass used a new mark
     std::optional<int64_t> due_ms;  // since when a pass is due
-    bool no_room = false;           // the pass that is due lacks disk space
     // See broker::FetchResult. nullopt: the replica has not caught up yet.
     std::optional<Offset> deletions_before;
+    std::unique_ptr<telemetry::DutyItem> duty = nullptr;
   };
   using Hosted = std::shared_ptr<const broker::HostedReplica>;
 
@@ -95,6 +94,7 @@ class Compactor : public std::enable_shared_from_this<Compactor> {
   std::optional<log::CleaningPlan> PlanFor(const Hosted& hosted, const broker::TopicSettings& topic,
                                            const Place& place) const;
   void NoteWaiting();
+  uint64_t UsableBytes(const log::Log& log) const;  // any thread
   // Begins the pass of the first candidate that needs one, unless a pass is under way.
   void BeginNext();
   // Begins the pass if the settings that it was planned by, and the log, are still the same.

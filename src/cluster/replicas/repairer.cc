@@ -12,6 +12,7 @@
 #include "cluster/replicas/compaction_state.h"
 #include "cluster/replicas/entries_codec.h"
 #include "consensus/raft/raft_replica.h"
+#include "env/files.h"
 #include "env/ownership.h"
 #include "log/segment_repair.h"
 #include "log/store_header.h"
@@ -128,6 +129,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
   // One step at a time, so that other reads get their turn.
   void Step() {
     CAIRN_DCHECK_ON(*patient_.reader);
+    if (LacksSpace()) return GiveUpForSpace();
     const auto progress = repair_->Step();
     if (!progress.ok()) return FinishFromReader(progress.status());
     switch (*progress) {
@@ -138,6 +140,22 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
       case Progress::kDone:
         return OnLoop([self = shared_from_this()] { self->Adopt(); });
     }
+  }
+
+  // The controller's log may use the floor.
+  bool LacksSpace() const {
+    const Dependencies& with = owner_->dependencies_;
+    const uint64_t usable_bytes =
+        with.host->counters().raft.reserve.UsableBytes(*with.fs, repair_->target().directory);
+    return patient_.group != kControllerGroup && usable_bytes < consensus::kReservedFromGroupsBytes;
+  }
+
+  void GiveUpForSpace() {
+    const std::string staging = env::JoinPath(repair_->target().directory, log::kRepairDirectory);
+    repair_.reset();
+    absl::Status status = env::RemoveTree(*owner_->dependencies_.fs, staging);
+    status.Update(absl::ResourceExhaustedError("the disk has no space for the repaired segment"));
+    FinishFromReader(status);
   }
 
   void TakeArchived(absl::StatusOr<archive::ArchivedEntries> found) {
@@ -378,12 +396,14 @@ void Repairer::Look() {
                         [&](const Patient& patient) { return patient.group == attempt.first; });
   });
   for (const Patient& patient : patients) {
-    if (job_ != nullptr) break;
     Attempts& attempts = attempts_[patient.group];
-    if (attempts.next_ms > now_ms) continue;
+    if (attempts.duty == nullptr) attempts.duty = dependencies_.new_duty(patient.group);
+    attempts.duty->MarkDue();
+    if (job_ != nullptr || attempts.next_ms > now_ms) continue;
     std::vector<NodeId> sources = dependencies_.sources(patient.group);
     if (sources.empty()) {
       attempts.words = "there is no other replica to refetch it from";
+      attempts.duty->Report(absl::FailedPreconditionError(attempts.words));
       continue;
     }
     const auto job = std::make_shared<Job>(shared_from_this(), patient, std::move(sources));
@@ -442,6 +462,7 @@ void Repairer::Report(const std::vector<Patient>& patients) {
 void Repairer::OnJobDone(GroupId group, const absl::Status& status, const std::string& words) {
   job_.reset();
   Attempts& attempts = attempts_[group];
+  if (attempts.duty != nullptr) attempts.duty->Report(status);
   if (status.ok()) {
     attempts_.erase(group);
     dependencies_.event(Dependencies::Event::kDone, group, words);

@@ -27,6 +27,7 @@
 #include "env/executor.h"
 #include "env/file_system.h"
 #include "env/scope.h"
+#include "telemetry/duties.h"
 
 namespace cairn::cluster {
 
@@ -56,6 +57,8 @@ class Repairer : public std::enable_shared_from_this<Repairer> {
     std::function<void(GroupId)> reopen;
     enum class Event { kBegun, kDone, kFailed };
     std::function<void(Event, GroupId, const std::string& words)> event;
+    // Returns the duty of repairing the group's log.
+    std::function<std::unique_ptr<telemetry::DutyItem>(GroupId)> new_duty;
   };
   explicit Repairer(Dependencies dependencies)
       : dependencies_(std::move(dependencies)), scope_(*dependencies_.loop) {}
@@ -84,6 +87,7 @@ class Repairer : public std::enable_shared_from_this<Repairer> {
     int64_t next_ms = 0;
     base::Backoff backoff_ms{1'000, 60'000};
     std::string words;
+    std::unique_ptr<telemetry::DutyItem> duty;
   };
 
   std::vector<Patient> Damaged() const;

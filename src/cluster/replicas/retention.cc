@@ -2,52 +2,92 @@
 
 #include <utility>
 
-#include "base/gather.h"
 #include "env/ownership.h"
 
 namespace cairn::cluster {
 
+Retention::Retention(NodeCore& core)
+    : core_(core),
+      pass_duty_(core.duties, telemetry::Duty::kRetention, "the pass over all partitions") {}
+
 void Retention::Start() {
-  core_.scope.Every(core_.options.broker.retention_interval_ms * 1'000'000, [this] {
+  const int64_t interval_ms = core_.options.broker.retention_interval_ms;
+  core_.scope.Every(interval_ms * 1'000'000, [this] {
     RunPass();
+    return true;
+  });
+
+  if (interval_ms <= kLowSpacePassMs) return;
+  core_.scope.Every(kLowSpacePassMs * 1'000'000, [this] {
+    if (core_.IsLowOnSpace()) RunPass();
     return true;
   });
 }
 
 void Retention::RunPass() {
   CAIRN_DCHECK_ON(core_.scope.executor());
-  if (std::exchange(is_choosing_, true)) return;
+  if (is_choosing_) return;
+  is_choosing_ = true;
+  pass_duty_.MarkDue();
+
   const MetadataGate::View view = core_.gate->newest();
-  const base::Gather<std::vector<Expired>> pass(
-      core_.scope.Bind([this, view](std::vector<Expired> expired) {
-        is_choosing_ = false;
-        ConfirmAndRemove(view, std::move(expired));
-      }));
-  for (const auto& hosted : core_.host->All()) {
-    const Topic* const topic = view->metadata.FindTopic(TopicOf(hosted->spec.group));
-    if (hosted->partition == nullptr || topic == nullptr) continue;
-    const log::RetentionPolicy policy = broker::RetentionOf(topic->settings);
-    hosted->partition->ChooseExpired(
-        policy,
-        pass.Part([weak = std::weak_ptr(hosted), policy](std::vector<Expired>& all, Offset before) {
-          if (before != Offset()) all.push_back({weak, policy, before});
-        }));
-  }
+  const base::Gather<Choices> pass(core_.scope.Bind([this](Choices choices) {
+    is_choosing_ = false;
+    pass_duty_.Report(absl::OkStatus());
+    OnChosen(std::move(choices));
+  }));
+  for (const auto& hosted : core_.host->All()) Choose(hosted, view, pass);
 }
 
-void Retention::ConfirmAndRemove(const MetadataGate::View& chosen_by,
-                                 std::vector<Expired> expired) {
-  if (expired.empty() || std::exchange(is_confirming_, true)) return;
+void Retention::RequestPass(GroupId group) {
+  core_.scope.Post([this, group] {
+    const auto hosted = core_.host->Find(group);
+    if (hosted == nullptr || requested_.contains(group)) return;
+    requested_.insert(group);
+
+    const base::Gather<Choices> pass(core_.scope.Bind([this, group](Choices choices) {
+      requested_.erase(group);
+      OnChosen(std::move(choices));
+    }));
+    Choose(hosted, core_.gate->newest(), pass);
+  });
+}
+
+void Retention::Choose(const std::shared_ptr<const broker::HostedReplica>& hosted,
+                       const MetadataGate::View& view, const base::Gather<Choices>& pass) {
+  const GroupId group = hosted->spec.group;
+  const Topic* const topic = view->metadata.FindTopic(TopicOf(group));
+  if (hosted->partition == nullptr || topic == nullptr) return;
+
+  const log::RetentionPolicy policy = broker::RetentionOf(topic->settings);
+  auto note = [group, view, policy, weak = std::weak_ptr(hosted)](Choices& all, Offset before) {
+    if (before == Offset()) return;
+    all[group] = {.hosted = weak, .chosen_by = view, .policy = policy, .before = before};
+  };
+  hosted->partition->ChooseExpired(policy, pass.Part(std::move(note)));
+}
+
+void Retention::OnChosen(Choices choices) {
+  for (auto& [group, expired] : choices) unconfirmed_.insert_or_assign(group, std::move(expired));
+  ConfirmAndRemove();
+}
+
+// The gate reports a confirmation that takes long.
+void Retention::ConfirmAndRemove() {
+  if (unconfirmed_.empty() || is_confirming_) return;
+  is_confirming_ = true;
+
   core_.gate->Confirm(
-      [this, chosen_by, all = std::move(expired)](const MetadataGate::View& confirmed) {
+      [this, choices = std::exchange(unconfirmed_, {})](const MetadataGate::View& confirmed) {
         CAIRN_DCHECK_ON(core_.scope.executor());
-        is_confirming_ = false;
-        for (const Expired& one : all) {
-          const auto hosted = one.hosted.lock();
-          if (hosted != nullptr && HasSameSettings(*chosen_by, *confirmed, hosted->spec.group)) {
-            hosted->partition->ApplyRetention(one.policy, one.before);
+        for (const auto& [group, expired] : choices) {
+          const auto hosted = expired.hosted.lock();
+          if (hosted != nullptr && HasSameSettings(*expired.chosen_by, *confirmed, group)) {
+            hosted->partition->TrimBefore(expired.before, expired.policy);
           }
         }
+        is_confirming_ = false;
+        ConfirmAndRemove();
       });
 }
 

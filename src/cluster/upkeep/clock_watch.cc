@@ -87,7 +87,7 @@ std::optional<int64_t> ClockWatch::JumpMs() {
     if (before_ms == 0) return 0;  // there is nothing that could be deleted
     // Later runs compare with the same time, and not with this run, whose clock may be wrong.
     right_at_zero_ms_ = before_ms - NowMs();
-    Save(before_ms, [](const absl::Status&) {});
+    Save(before_ms);
   }
   return AtZeroMs() - *right_at_zero_ms_;
 }
@@ -125,7 +125,7 @@ void ClockWatch::Judge() {
 void ClockWatch::NoteRight() {
   right_at_zero_ms_ = AtZeroMs();
   if (saved_ms_ && NowMs() - *saved_ms_ < kSaveEveryMs) return;
-  Save(AtZeroMs() + NowMs(), [](const absl::Status&) {});
+  Save(AtZeroMs() + NowMs());
 }
 
 void ClockWatch::Save(int64_t right_ms, absl::AnyInvocable<void(absl::Status)> saved) {
@@ -137,7 +137,8 @@ void ClockWatch::Save(int64_t right_ms, absl::AnyInvocable<void(absl::Status)> s
             [self, status = std::move(status), saved = std::move(saved)]() mutable {
               // The next Look tries again.
               if (!status.ok()) self->saved_ms_.reset();
-              saved(std::move(status));
+              self->save_duty_.Report(status);
+              if (saved != nullptr) saved(std::move(status));
             });
       });
 }

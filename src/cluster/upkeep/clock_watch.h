@@ -21,6 +21,7 @@
 #include "consensus/raft/stable_store.h"
 #include "env/executor.h"
 #include "env/scope.h"
+#include "telemetry/duties.h"
 
 namespace cairn::cluster {
 
@@ -40,6 +41,7 @@ class ClockWatch : public std::enable_shared_from_this<ClockWatch> {
     std::function<std::optional<int64_t>()> newest_record_ms;
     // Gets the reason when the clock is in doubt, and "" when it is correct again.
     std::function<void(const std::string& trouble)> on_change;
+    std::shared_ptr<telemetry::DutyTable> duties = nullptr;
   };
   // `right_ms`: StableStore::ClockRightMs. `last_run_ms`: when the last process began, 0: none did.
   ClockWatch(Dependencies dependencies, int64_t right_ms, int64_t last_run_ms);
@@ -71,8 +73,8 @@ class ClockWatch : public std::enable_shared_from_this<ClockWatch> {
   // How far the clock has jumped since it was last right; nullopt: not known yet.
   std::optional<int64_t> JumpMs();
   void NoteRight();
-  // `saved` gets the result of the write, on the loop.
-  void Save(int64_t right_ms, absl::AnyInvocable<void(absl::Status)> saved);
+  // `saved` gets the result of the write, on the loop. It may be null.
+  void Save(int64_t right_ms, absl::AnyInvocable<void(absl::Status)> saved = nullptr);
 
   const Dependencies dependencies_;
   const int64_t last_run_ms_;
@@ -83,6 +85,8 @@ class ClockWatch : public std::enable_shared_from_this<ClockWatch> {
   std::optional<int64_t> right_at_zero_ms_;  // as Said::at_zero_ms, when this clock was last right
   std::optional<int64_t> saved_ms_;
   std::string trouble_;
+  telemetry::DutyItem save_duty_{dependencies_.duties, telemetry::Duty::kNodeState,
+                                 "the last verified time"};
   env::Scope scope_;
 };
 

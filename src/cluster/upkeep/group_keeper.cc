@@ -52,9 +52,9 @@ GroupView ViewOfLedGroup(const GroupKeeper& keeper, GroupId group,
   return view;
 }
 
-// A step that the core refuses now is planned again in the next round.
 void TakeStep(consensus::RaftReplica& replica, const std::optional<MembershipStep>& step) {
   if (!step) return;
+  // A step that the core refuses now is planned again in the next round.
   if (step->kind == MembershipStep::Kind::kTransfer) {
     replica.Transfer(step->node).IgnoreError();
   } else {

@@ -18,6 +18,7 @@ Metadata ProjectMetadata(const MetadataView& view, const log::Log& log) {
     for (const log::Entry& entry : *entries) {
       const absl::Status read = ForEachCommand(entry, at, [&metadata](const CommandRecord& record) {
         const auto command = DecodeCommand(record.command);
+        // A rejected command changes nothing, and an unreadable one stops the controller later.
         if (command.ok()) Apply(metadata, *command).status().IgnoreError();
         return absl::OkStatus();
       });

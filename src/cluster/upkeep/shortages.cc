@@ -12,18 +12,20 @@ void Shortages::Take(NodeId node, std::string what, int64_t now_ms) {
       what.begin(), what.end(),
       [](unsigned char byte) { return (byte < ' ' && byte != '\n') || byte > '~'; }, '?');
   base::MutexLock lock(mutex_);
-  if (what.empty()) {
-    said_.erase(node);
-  } else {
-    said_[node] = {.what = std::move(what), .at_ms = now_ms};
-  }
+  said_[node] = {.what = std::move(what), .at_ms = now_ms};
+}
+
+int64_t Shortages::LastReportMs(NodeId node) const {
+  const base::MutexLock lock(mutex_);
+  const auto said = said_.find(node);
+  return said == said_.end() ? INT64_MIN : said->second.at_ms;
 }
 
 std::map<NodeId, std::string> Shortages::Now(int64_t now_ms) const {
   std::map<NodeId, std::string> now;
   base::MutexLock lock(mutex_);
   for (const auto& [node, said] : said_) {
-    if (now_ms - said.at_ms <= kFreshMs) now[node] = said.what;
+    if (!said.what.empty() && now_ms - said.at_ms <= kFreshMs) now[node] = said.what;
   }
   return now;
 }

@@ -164,6 +164,17 @@ void Supervisor::ForgetDeletedGroups(const Metadata& metadata, int64_t now_ms) {
   std::erase_if(observed_.moves, is_deleted);
 }
 
+// The network's loop answers other nodes even while the loop that reports problems hangs.
+std::string Supervisor::MissingReport(const Metadata& metadata, NodeId node, int64_t now_ms) const {
+  if (node == dependencies_.self || !IsController()) return "";
+  const int64_t expected_ms = std::max(observed_.since_ms, observed_.Of(node).reachable_since_ms);
+  const int64_t silent_ms =
+      now_ms - std::max(expected_ms, dependencies_.shortages->LastReportMs(node));
+  if (silent_ms <= Shortages::kFreshMs || !Supports(metadata, node, feature::kDutyReports))
+    return "";
+  return base::StrCat("has not reported on its duties for ", silent_ms / 1000, " s");
+}
+
 void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
   auto looked = std::make_shared<Reachability>();
   const auto gossip =
@@ -209,6 +220,7 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
     const auto before = reachability_->since_ms.find(id);
     looked->since_ms[id] = before == reachability_->since_ms.end() ? now_ms : before->second;
     seen.reachable_since_ms = looked->since_ms[id];
+    if (seen.shortage.empty()) seen.shortage = MissingReport(metadata, id, now_ms);
   }
   const consensus::Configuration voters =
       dependencies_.controller->replica().Status().configuration;

@@ -111,6 +111,8 @@ class Supervisor {
   void LookWhoIsUnwanted(const Metadata& metadata, int64_t now_ms);
   void Tick();
   void LookWhoAnswers(const Metadata& metadata, int64_t now_ms);
+  // A line for `cairn cluster why` if a reachable node has sent no report of its problems, or "".
+  std::string MissingReport(const Metadata& metadata, NodeId node, int64_t now_ms) const;
   // Adds what the peers report to the node's own observation, and publishes both.
   void PublishAnswering(const Metadata& metadata, AnsweringNodes::Observation seen, int64_t now_ms);
   void AnnounceContacts(const Metadata& metadata, int64_t now_ms);

@@ -31,6 +31,7 @@ bool CopyWatch::IsCopy(const PeerIdentity& peer, const PeerIdentity& original) {
                 asked.is_copy = there.run == asked.original.run;
                 std::exchange(asked.question, nullptr)->Close(absl::CancelledError("answered"));
               },
+          // Without an answer, the peer stays a suspect and is asked again.
           .down = [this, run = peer.run](const absl::Status&,
                                          bool) { suspects_.at(run).question = nullptr; },
           .drained = {}});

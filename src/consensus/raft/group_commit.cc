@@ -17,17 +17,13 @@ constexpr size_t kMaxLogsBeforeRoll = 8;
 // CoreOptions::disk_stall_ms.
 constexpr size_t kMaxLogsPerGroup = 512;
 
-// All logs of a node are on one disk. If the free space is unknown, the write is tried.
-uint64_t FreeBytesFor(env::FileSystem& fs, const log::Log& log) {
-  return fs.FreeBytes(log.options().directory).value_or(UINT64_MAX);
+uint64_t BytesOf(const LogWork& work) {
+  uint64_t bytes = 0;
+  for (const log::Entry& entry : work.entries) bytes += entry.size_bytes();
+  return bytes;
 }
 
-absl::Status Perform(const LogWork& work, log::Log& log, uint64_t free_bytes, log::Rolls rolls) {
-  if (!work.entries.empty() && free_bytes < work.keep_free_bytes) {
-    return absl::ResourceExhaustedError(
-        base::StrCat(log.options().directory, ": the last ", kReservedFreeBytes >> 20,
-                     " MiB of the disk are reserved for operations that free space"));
-  }
+absl::Status Perform(const LogWork& work, log::Log& log, log::Rolls rolls) {
   if (work.before_reset) CAIRN_RETURN_IF_ERROR(work.before_reset());
   if (work.reset.has_value()) CAIRN_RETURN_IF_ERROR(log.Reset(*work.reset));
   if (work.truncate_from.has_value()) {
@@ -99,6 +95,21 @@ void GroupCommit::Schedule(std::shared_ptr<Source> source) {
   });
 }
 
+absl::Status GroupCommit::CheckSpace(const Member& member, uint64_t usable_bytes,
+                                     const DiskReserve::Claim& claim) {
+  const LogWork& work = member.work;
+  if (work.entries.empty() || work.keep_free_bytes == 0) return absl::OkStatus();
+  // A write may end below its own limit, but not in the floor.
+  const uint64_t needed_bytes = BytesOf(work) + std::min(work.keep_free_bytes, kLastReservedBytes);
+  const bool fits = usable_bytes >= needed_bytes + claim.earlier_bytes();
+  if (fits && usable_bytes >= work.keep_free_bytes) return absl::OkStatus();
+
+  counters_.reserve.NoteRejected(needed_bytes, clock_.MonotonicNs() / 1'000'000);
+  return absl::ResourceExhaustedError(
+      base::StrCat(member.log->options().directory,
+                   ": the rest of the disk is reserved for operations that free space"));
+}
+
 // No other thread uses the log as its writer.
 void GroupCommit::Admit(std::shared_ptr<Source> source, std::shared_ptr<log::Log> log) {
   CAIRN_DCHECK(!writing_.contains(log.get()), "a log has one piece of work in progress");
@@ -145,19 +156,31 @@ void GroupCommit::StartIfIdle() {
 }
 
 // On the disk executor.
+void GroupCommit::WriteAppends(Group& group) {
+  uint64_t bytes = 0;
+  for (const Member& member : group.members) bytes += member.is_written ? 0 : BytesOf(member.work);
+  const DiskReserve::Claim claim(counters_.reserve, bytes);
+  // All logs of a node are on one disk.
+  const std::string& directory = group.members.front().log->options().directory;
+  uint64_t usable_bytes = counters_.reserve.UsableBytes(fs_, directory);
+
+  for (Member& member : group.members) {
+    if (member.is_written) continue;
+    member.status = CheckSpace(member, usable_bytes, claim);
+    if (member.status.ok()) member.status = Perform(member.work, *member.log, log::Rolls::kNever);
+    if (member.status.ok()) usable_bytes -= std::min(usable_bytes, BytesOf(member.work));
+    NoteProgress();
+  }
+}
+
+// On the disk executor.
 void GroupCommit::Persist(Group& group) {
   std::vector<std::shared_ptr<log::Log>> written;
   std::vector<Member*> owners;
   size_t entries = 0;
-  uint64_t free_bytes = FreeBytesFor(fs_, *group.members.front().log);
+  WriteAppends(group);
   for (Member& member : group.members) {
-    if (!member.is_written)
-      member.status = Perform(member.work, *member.log, free_bytes, log::Rolls::kNever);
-    NoteProgress();
-    if (!member.status.ok()) continue;
-    for (const log::Entry& entry : member.work.entries) {
-      free_bytes -= std::min<uint64_t>(free_bytes, member.is_written ? 0 : entry.size_bytes());
-    }
+    if (!member.status.ok()) continue;  // Finish reports it
     written.push_back(member.log);
     owners.push_back(&member);
     entries += member.work.entries.size();
@@ -210,7 +233,13 @@ void GroupCommit::WriteAside(Member member) {
   writing_[member.log.get()] = Stage::kAtHousekeeper;
   const auto aside = std::make_shared<Member>(std::move(member));
   auto write = [this, aside] {
-    return Perform(aside->work, *aside->log, FreeBytesFor(fs_, *aside->log), log::Rolls::kWhenDue);
+    const DiskReserve::Claim claim(counters_.reserve, BytesOf(aside->work));
+    const uint64_t usable_bytes =
+        counters_.reserve.UsableBytes(fs_, aside->log->options().directory);
+    CAIRN_RETURN_IF_ERROR(CheckSpace(*aside, usable_bytes, claim));
+    const bool is_full = usable_bytes < kReservedFreeBytes;
+    return Perform(aside->work, *aside->log,
+                   is_full ? log::Rolls::kWhenForced : log::Rolls::kWhenDue);
   };
   auto commit = [this, aside](absl::Status status) {
     aside->is_written = true;
@@ -226,10 +255,14 @@ void GroupCommit::RollLater(const std::shared_ptr<log::Log>& log) {
   if (!rolling_.insert(log.get()).second) return;
   auto done = [this, log](const absl::Status& status) {
     rolling_.erase(log.get());
-    // After another error, the next write tries again.
+    // After another error, the next write tries again. So does retention, which reports it.
     if (!status.ok() && log->failed()) ReportFailure(*log, status);
   };
-  housekeeper_.Add(log, {.work = [log] { return log->RollIfDue(); }, .done = std::move(done)});
+  auto roll = [this, log] {
+    const bool is_full = counters_.reserve.IsFull(fs_, log->options().directory);
+    return is_full ? absl::OkStatus() : log->RollIfDue();
+  };
+  housekeeper_.Add(log, {.work = std::move(roll), .done = std::move(done)});
 }
 
 // The writes that have waited come before the next job of their log.
@@ -276,7 +309,13 @@ void GroupCommit::Checkpoint(const std::shared_ptr<log::Log>& log,
                              absl::AnyInvocable<void()> on_released) {
   ++unfinished_;
   const bool overtakes = on_released == nullptr;
-  auto done = [this, log, then = std::move(on_released)](const absl::Status& status) mutable {
+  auto duty = std::make_unique<telemetry::DutyItem>(counters_.duties, telemetry::Duty::kCheckpoints,
+                                                    log->options().directory);
+  duty->MarkDue();
+  auto done = [this, log, item = std::move(duty),
+               then = std::move(on_released)](const absl::Status& status) mutable {
+    // An error closes the replica, which is a problem of its own until the log is recovered.
+    item->Report(status);
     checkpointed_.push_back(log);
     if (then) released_.push_back(std::move(then));
     if (!status.ok()) ReportFailure(*log, status);

@@ -20,6 +20,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "base/memory_pool.h"
+#include "consensus/raft/disk_reserve.h"
 #include "consensus/raft/housekeeper.h"
 #include "consensus/raft/raft_counters.h"
 #include "env/clock.h"
@@ -32,19 +33,13 @@
 
 namespace cairn::consensus {
 
-// Entries of partitions leave so much of a disk free: what frees a full disk needs some room
-// itself, such as the commands of the controller and the files that say where a log begins.
-inline constexpr uint64_t kReservedFreeBytes = 4 << 20;
-// What keeps readers going may use the reserve down to this: consumer groups, and new leaders.
-inline constexpr uint64_t kLastReservedBytes = 1 << 20;
-
 // What is to be done to one log, in this order.
 struct LogWork {
   std::function<absl::Status()> before_reset;     // done first, when it is not empty
   std::optional<log::LogStart> reset;             // drop everything; the log begins here
   std::optional<Index> truncate_from;             // cut the entries with this index and later ones
   std::vector<log::Entry> entries;                // append
-  uint64_t keep_free_bytes = kReservedFreeBytes;  // the entries are rejected if less is free
+  uint64_t keep_free_bytes = kReservedFreeBytes;  // see DiskReserve; 0: may use the floor
   // Of a follower's entries. Shared by copies of the work.
   std::shared_ptr<base::MemoryPool::Share> memory = nullptr;
 
@@ -114,9 +109,13 @@ class GroupCommit {
   enum class Stage : uint8_t { kAtHousekeeper, kCommitting };
 
   void Admit(std::shared_ptr<Source> source, std::shared_ptr<log::Log> log);
+  // Errors: RESOURCE_EXHAUSTED if the entries would use space that is reserved for other work.
+  absl::Status CheckSpace(const Member& member, uint64_t usable_bytes,
+                          const DiskReserve::Claim& claim);
   void WriteAside(Member member);
   void RollLater(const std::shared_ptr<log::Log>& log);
   void StartIfIdle();
+  void WriteAppends(Group& group);
   void Persist(Group& group);
   void Finish(Group group);
   void OnReturned(log::LogSyncer::Logs logs);

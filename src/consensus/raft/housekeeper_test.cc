@@ -110,10 +110,7 @@ class HousekeeperTest : public testing::Test {
 
   void Purge(const Kept& kept) {
     commit_.Run(
-        kept->opened,
-        [kept, end = kept->opened->end_offset()] {
-          return kept->opened->ApplyRetention({.deleted_before = end}, end);
-        },
+        kept->opened, [kept, end = kept->opened->end_offset()] { return kept->opened->Trim(end); },
         [](const absl::Status& status) { EXPECT_TRUE(status.ok()) << status; });
   }
 

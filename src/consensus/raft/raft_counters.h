@@ -1,10 +1,12 @@
-// What all groups of a node count together, for operators. Every field may be used by any thread.
+// What all groups of a node count and report together. Every field may be used by any thread.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <memory>
 
+#include "consensus/raft/disk_reserve.h"
+#include "telemetry/duties.h"
 #include "telemetry/instruments.h"
 
 namespace cairn::consensus {
@@ -22,6 +24,8 @@ struct RaftCounters {
   telemetry::Counter followed_entry_bytes;  // appended as a follower
   telemetry::Counter loaded_entry_bytes;    // read from the archive for a leader's references
   std::atomic<bool> no_space{false};        // a write has found the disk full since the start
+  DiskReserve reserve;
+  std::shared_ptr<telemetry::DutyTable> duties;  // set before the first use; may be null
   // Rises after a replica has changed its phase or leader, and after a log has found damage. Shared
   // with the logs.
   const std::shared_ptr<std::atomic<uint64_t>> changes = std::make_shared<std::atomic<uint64_t>>(0);

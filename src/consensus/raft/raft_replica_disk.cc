@@ -266,8 +266,7 @@ void RaftReplica::OnDiskError(const absl::Status& status) {
 }
 
 bool RaftReplica::HasSpace() const {
-  const auto free = dependencies_.fs->FreeBytes(log_->options().directory);
-  return !free.ok() || *free >= kReservedFreeBytes;  // a file system that cannot tell is tried
+  return !dependencies_.counters->reserve.IsFull(*dependencies_.fs, log_->options().directory);
 }
 
 void RaftReplica::WaitForSpace() {

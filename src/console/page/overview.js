@@ -48,7 +48,12 @@ function alertsOf(status) {
     if (!check.ok && (alone || !kToldByController.has(check.name))) push(check.tolerated ? "warn" : "bad", `this node: ${check.name}`, check.why);
   }
   const silent = new Set(status.nodes.filter(({ reachable }) => reachable === false).map(({ id, name }) => `node ${id} (${name})`));
-  for (const { about, why } of status.waits) push(silent.has(about) || /without a leader|no leader/.test(why) ? "bad" : "wait", about, why);
+  for (const { about, why } of status.waits) {
+    const isCritical = silent.has(about) || /without a leader|no leader/.test(why);
+    const isDuty = /^(background duty|has not reported on its duties)/.test(why);
+    if (isDuty) push("warn", about, why);
+    else push(isCritical ? "bad" : "wait", about, why);
+  }
   const order = { bad: 0, warn: 1, wait: 2 };
   return alerts.sort((a, b) => order[a.kind] - order[b.kind]);
 }

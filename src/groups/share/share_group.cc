@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/escaped_name.h"
 #include "cluster/plan/share_settings.h"
 #include "groups/coordinators.h"
 #include "kafka/subscription.h"
@@ -62,7 +63,9 @@ ShareGroup::ShareGroup(Dependencies dependencies, const ShareTable& stored)
       members_(stored, conditions_.now_ms),
       stored_unfinished_(queue_.unfinished()),
       incarnation_(static_cast<int64_t>(dependencies_.random.Next() >> 2) + 1),
-      is_frozen_(!MayChange()) {}
+      is_frozen_(!MayChange()),
+      letters_duty_(node().duties(), telemetry::Duty::kDeadLetters,
+                    "queue " + base::EscapeName(id_)) {}
 
 cluster::Node& ShareGroup::node() const { return dependencies_.coordinators.node(); }
 
@@ -345,6 +348,7 @@ void ShareGroup::EndSessionsOfSilentNodes() {
 void ShareGroup::Dismiss(ErrorCode error) {
   schedule_memory_.Release();
   warning_finding_.reset();
+  letters_duty_.Cancel();
   scope_.Stop();
   for (auto& [node_id, agent] : std::exchange(agents_, {})) {
     if (agent.respond != nullptr) agent.respond(ShareWatchAnswer{error});

@@ -23,6 +23,7 @@
 #include "groups/share/dead_letters.h"
 #include "groups/share/share_members.h"
 #include "groups/share/share_queue.h"
+#include "telemetry/duties.h"
 
 namespace cairn::groups {
 
@@ -178,7 +179,7 @@ class ShareGroup final : public AnyGroup {
   bool sends_letters_ = false;
   QueueKey last_letters_;  // partitions take turns
   std::string dead_letter_error_;
-  std::shared_ptr<const void> dead_letter_finding_;  // in `cairn cluster why`
+  telemetry::DutyItem letters_duty_;
   std::string warning_;
   std::shared_ptr<const void> warning_finding_;
 };

@@ -294,6 +294,7 @@ void ShareGroup::SendDeadLetters() {
   if (next == all.end()) next = std::ranges::find_if(all, has_failed);
   last_letters_ = next->first;
   sends_letters_ = true;
+  letters_duty_.MarkDue();
   const DeadLetters letters{.group = id_,
                             .source = next->second.header.id,
                             .failed = next->second.state.Failed(kLettersAtATime),
@@ -319,11 +320,10 @@ absl::Status ShareGroup::CheckLetters(const DeadLetters& letters) const {
 }
 
 void ShareGroup::SetDeadLetterError(std::string error) {
-  if (error == dead_letter_error_) return;
   dead_letter_error_ = std::move(error);
-  if (dead_letter_error_.empty()) return dead_letter_finding_.reset();
-  dead_letter_finding_ = node().tenants().AddFinding(
-      base::StrCat("queue ", base::EscapeName(id_), " ", dead_letter_error_));
+  letters_duty_.Report(dead_letter_error_.empty()
+                           ? absl::OkStatus()
+                           : absl::FailedPreconditionError(dead_letter_error_));
 }
 
 void ShareGroup::OnDeadLetters(const DeadLetters& letters, const absl::StatusOr<int64_t>& end) {

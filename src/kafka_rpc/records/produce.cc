@@ -189,6 +189,7 @@ class ProduceTask : public std::enable_shared_from_this<ProduceTask> {
     if (std::ranges::find(endpoints, node.value(), &kafka::NodeEndpoint::id) != endpoints.end()) {
       return;
     }
+    // Without the leader's address, the client asks for metadata.
     auto address = env::ParseHostPort(services_.node.AddressOf(node));
     if (!address.ok()) return;
     const env::HostPort& kept = addresses_.emplace_back(*std::move(address));

@@ -12,6 +12,7 @@ namespace {
 // Unlike the request to a leader, this also works while the archive is unreachable: the start is
 // then that of the local disk.
 void AddLocalRange(const cluster::Node& node, const TopicPartition& name, LogRanges& ranges) {
+  // After an error the partition has no range, which is shown as unknown.
   const auto partition = node.FindPartition(name.first, PartitionId(name.second));
   if (!partition.ok()) return;
   const auto end = (*partition)->Find(broker::LogPlace::End());

@@ -120,6 +120,7 @@ class TlsConnection::Impl : public std::enable_shared_from_this<Impl> {
         if (const auto late = weak.lock()) late->Close();
       });
       env::Connection& writer = *leaving;
+      // The connection is closed whether or not the peer gets this alert.
       writer.Write(TakeOut(), [leaving, timer, &executor = executor_](const absl::Status&) {
         executor.Cancel(timer);
         leaving->Close();
