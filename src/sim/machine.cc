@@ -360,6 +360,12 @@ void Machine::InstallFaults() {
   });
   fs_->SetFaultInjector([this](const env::SimCall& call) {
     if (read_only_ && !calm_ && IsMutation(call.op)) return env::SimFault::kIoError;
+    const bool is_lasting = lasting_fault_ && call.op == lasting_fault_->op &&
+                            call.path.find(lasting_fault_->path_part) != std::string_view::npos;
+    if (is_lasting && !calm_) {
+      disk_hurt_ = true;
+      return env::SimFault::kIoError;
+    }
     const uint64_t permille = IsMutation(call.op) ? io_error_permille_ : read_error_permille_;
     if (permille == 0 || calm_ || opening_ || doomed_) return env::SimFault::kNone;
     if (dice_.Below(1000) >= permille) return env::SimFault::kNone;

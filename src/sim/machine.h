@@ -21,6 +21,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "archive/store_gate.h"
@@ -149,6 +150,12 @@ class Machine {
   void SetReadErrors(uint64_t permille) { read_error_permille_ = permille; }
   // The next such call for a file with this in its path fails with EIO.
   void FailNext(env::SimOp op, const std::string& path_part);
+  // Every such call fails with EIO, until the fault is set to nullopt.
+  struct LastingFault {
+    env::SimOp op;
+    std::string path_part;
+  };
+  void SetLastingFault(std::optional<LastingFault> fault) { lasting_fault_ = std::move(fault); }
   // The disk is full except for this many bytes; UINT64_MAX: it has room again.
   void SetFreeBytes(uint64_t bytes);
   // The disk's capacity, also after a restart, until it is wiped; UINT64_MAX: no limit.
@@ -172,6 +179,11 @@ class Machine {
   // the fault ends. Both faults last until the next start at most.
   void SetReadOnly(bool read_only);
   void SetHangs(bool hangs);
+  // The first shard's loop runs no task, while the network still answers.
+  void SetControllerLoopHangs(bool hangs) {
+    MachineExecutor& loop = boot_->loops.front();
+    hangs ? loop.Pause() : loop.Resume();
+  }
   bool takes_writes() const { return !read_only_ && !hangs_; }
   // It works, and no fault but a lack of space affects it.
   bool is_healthy() const {
@@ -336,6 +348,7 @@ class Machine {
   uint64_t other_bytes_ = 0;
   uint64_t io_error_permille_ = 0;
   uint64_t read_error_permille_ = 0;
+  std::optional<LastingFault> lasting_fault_;
   bool store_fails_ = false;
   bool read_only_ = false;
   bool hangs_ = false;

@@ -1,0 +1,130 @@
+// Old records leave the disk promptly, with little work, and also when it is full.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <cstdint>
+
+#include "consensus/raft/disk_reserve.h"
+#include "sim/scenarios/disks/topics_testing.h"
+
+namespace cairn::sim {
+namespace {
+
+class FreeingSpaceTest : public TopicsTest {
+ protected:
+  void SetAllFree(uint64_t bytes) {
+    for (size_t i = 0; i < cluster_.size(); ++i) cluster_.machine(i).SetFreeBytes(bytes);
+  }
+  uint64_t FreeBytes(size_t machine) { return *cluster_.machine(machine).node().FreeDiskBytes(); }
+  bool AllStoreLessThan(int64_t bytes) {
+    return std::ranges::all_of(cluster_.InService(),
+                               [&](size_t i) { return StoredBytes(i, "t") < bytes; });
+  }
+  const log::Log& FirstLog() {
+    return *cluster_.machine(0).node().host().Find(Find("t").group(0))->log();
+  }
+};
+
+// A roll of all logs would need more than there is.
+TEST_F(FreeingSpaceTest, ManyLogsExpireWithRoomForTheFilesOfAFew) {
+  constexpr int32_t kPartitions = 24;
+  ASSERT_NO_FATAL_FAILURE(Create("t", kPartitions, {.segment_ms = 3'600'000}));
+  ASSERT_NO_FATAL_FAILURE(Fill("t", 2));
+  SetAllFree(30'000);
+  Alter("t", {.retention_ms = 1'000});
+  EXPECT_TRUE(RunLonger([&] { return AllStoreLessThan(kPartitions * kRecordBytes); }));
+}
+
+TEST_F(FreeingSpaceTest, AFullDiskGetsNoNewSegmentsReplicasOrSnapshots) {
+  ASSERT_NO_FATAL_FAILURE(Create("t", 8, {.segment_ms = 10'000}));
+  ASSERT_NO_FATAL_FAILURE(Fill("t", 1));
+  world_.fabric.RunFor(3 * kSecond);
+  const int64_t stored_bytes = StoredBytes(0, "t");
+  SetAllFree(consensus::kLastReservedBytes);
+  cluster_.machine(0).node().CreateTopic("new", 8, 3, {}, [](const auto&) {});
+  world_.fabric.RunFor(60 * kSecond);
+  EXPECT_LT(StoredBytes(0, "t") - stored_bytes, 1'000);  // new leaders may add entries
+  EXPECT_EQ(StoredBytes(0, "new"), 0);
+  EXPECT_TRUE(Says(0, "its disk is full")) << WhatIsSaidBy(0);
+
+  SetAllFree(UINT64_MAX);
+  EXPECT_TRUE(RunLonger([&] { return FirstLog().segment_count() == 2 && Settled(); }));
+  EXPECT_GT(StoredBytes(0, "new"), 0);
+}
+
+TEST_F(FreeingSpaceTest, ALargeWriteLeavesTheFloorAndIsReportedAsAFullDisk) {
+  constexpr int64_t kLargeBytes = 4'300'000;
+  ASSERT_NO_FATAL_FAILURE(
+      Create("t", 1, {.max_record_bytes = 2 * kLargeBytes, .max_batch_bytes = 2 * kLargeBytes}));
+  world_.fabric.RunFor(15 * kSecond);  // the preferred leader takes over
+  SetAllFree(kLargeBytes + 200'000);
+  log::BatchBuilder builder;
+  builder.Add(std::nullopt, std::string(kLargeBytes, 'x'), world_.clock.WallMs());
+  cluster_.machine(0)
+      .node()
+      .OpenPartition(Find("t").group(0))
+      ->Produce(builder.Take(), std::nullopt, [](const auto&) {});
+  EXPECT_TRUE(RunUntil([&] { return Says(0, "its disk is full"); })) << WhatIsSaidBy(0);
+  for (size_t i = 0; i < cluster_.size(); ++i) {
+    EXPECT_GT(FreeBytes(i), consensus::kLastReservedBytes) << i;
+  }
+}
+
+// The periodic pass comes only after 10 MB.
+TEST_F(FreeingSpaceTest, ALogKeepsItsSizeLimitBetweenPasses) {
+  constexpr int64_t kLimitBytes = 1 << 20;
+  ASSERT_NO_FATAL_FAILURE(Create("t", 1, {.retention_bytes = kLimitBytes}));
+  uint64_t peak_bytes = 0;
+  for (int record = 0; record < 400; ++record) {
+    ASSERT_NO_FATAL_FAILURE(Fill("t", 1));
+    peak_bytes = std::max(peak_bytes, FirstLog().size_bytes());
+  }
+  EXPECT_GE(FirstLog().size_bytes(), uint64_t{kLimitBytes});
+  EXPECT_LT(peak_bytes, uint64_t{kLimitBytes} * 3 / 2);
+}
+
+TEST_F(FreeingSpaceTest, FrequentDeletionsShareTheirWork) {
+  constexpr int kDeletions = 100;
+  ASSERT_NO_FATAL_FAILURE(Create("t", 1));
+  ASSERT_NO_FATAL_FAILURE(Fill("t", kDeletions));
+  const int64_t began_ms = world_.now_ms();
+  int64_t trims = 0;
+  Offset start;
+  for (uint64_t offset = 1; offset <= kDeletions; ++offset) {
+    DeleteRecords("t", Offset(offset));
+    if (FirstLog().start_offset() != start) ++trims;
+    start = FirstLog().start_offset();
+  }
+  EXPECT_LE(trims, 2 + (world_.now_ms() - began_ms) / 1'000);
+  EXPECT_LT(trims, kDeletions / 2);
+  EXPECT_TRUE(RunUntil([&] { return FirstLog().start_offset() == Offset(kDeletions); }));
+}
+
+TEST_F(FreeingSpaceTest, RecordsStayUntilASnapshotHasTheirProducers) {
+  ASSERT_NO_FATAL_FAILURE(Create("t", 1));
+  cluster_.machine(0).SetLastingFault({{env::SimOp::kRename, "producers.snapshot"}});
+  ASSERT_NO_FATAL_FAILURE(Fill("t", 10));
+  DeleteRecords("t", Offset(10));
+  EXPECT_TRUE(RunUntil([&] { return Says(0, "duty \"retention\""); })) << WhatIsSaidBy(0);
+  EXPECT_EQ(FirstLog().start_offset(), Offset(0));
+
+  cluster_.machine(0).SetLastingFault(std::nullopt);
+  EXPECT_TRUE(RunUntil([&] { return FirstLog().start_offset() == Offset(10); }));
+}
+
+TEST_F(FreeingSpaceTest, ALongerRetentionCancelsAFailingRemoval) {
+  ASSERT_NO_FATAL_FAILURE(Create("t", 1));
+  ASSERT_NO_FATAL_FAILURE(Fill("t", 20));
+  cluster_.machine(0).SetLastingFault({{env::SimOp::kRename, "0/log-start"}});
+  Alter("t", {.retention_ms = 1'000});
+  ASSERT_TRUE(RunUntil([&] { return Says(0, "duty \"retention\""); })) << WhatIsSaidBy(0);
+
+  Alter("t", {.retention_ms = -1});
+  world_.fabric.RunFor(kSecond);
+  cluster_.machine(0).SetLastingFault(std::nullopt);
+  EXPECT_TRUE(RunUntil([&] { return !Says(0, "duty"); })) << WhatIsSaidBy(0);
+  EXPECT_EQ(FirstLog().start_offset(), Offset(0));
+}
+
+}  // namespace
+}  // namespace cairn::sim
