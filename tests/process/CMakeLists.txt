@@ -48,6 +48,17 @@ foreach(scenario crashed stopped cluster)
 endforeach()
 cairn_script_test(process/restarted-nodes-wait-for-current-metadata
   COMMAND tests/lib/own_network python3 -B tests/process/restart_test.py $<TARGET_FILE:cairn> LABELS process cluster TIMEOUT 600)
+foreach(kind Duties Leftovers)
+  string(TOLOWER ${kind} name)
+  cairn_script_test(process/${name}-are-reported
+    COMMAND tests/lib/own_network python3 -B tests/process/duties_test.py $<TARGET_FILE:cairn> ${kind}Test LABELS process cluster TIMEOUT 600)
+endforeach()
+foreach(file_system ext4 xfs)
+  cairn_script_test(process/full-cluster-${file_system}
+    COMMAND unshare --mount tests/lib/own_network python3 -B tests/process/full_cluster_test.py $<TARGET_FILE:cairn> ${file_system}
+    LABELS process cluster slow TIMEOUT 1800)
+  set_tests_properties(process/full-cluster-${file_system} PROPERTIES PROCESSORS ${all_slots})
+endforeach()
 foreach(kind Online Offline Crowded)
   string(TOLOWER ${kind} name)
   cairn_script_test(process/partitions-recover-${name}
