@@ -115,6 +115,7 @@ class ReplicaHost {
 
   // Lists the replicas on disk, and replays and starts the journal. Blocking; before anything else.
   absl::StatusOr<std::vector<GroupId>> Load(const JournalRecovery& recovery);
+  const std::vector<GroupId>& unremoved() const { return store_.unremoved(); }
   // Starts the journal again after a pause, if that has failed. Call it periodically; it does not
   // block.
   void RetryJournal();

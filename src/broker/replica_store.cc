@@ -87,7 +87,7 @@ std::optional<GroupId> GroupOf(uint64_t topic, std::string_view partition) {
   return GroupId(topic << kPartitionBits | *number);
 }
 
-// The grave is the note that what the replica promised has to go, and then its files.
+// The grave is the note that what the replica promised has to go. The caller removes it afterwards.
 absl::Status Bury(env::FileSystem& fs, consensus::StableStore& stable, const std::string& topic,
                   GroupId group) {
   const std::string home = env::JoinPath(topic, PartitionDirectory(group));
@@ -104,8 +104,7 @@ absl::Status Bury(env::FileSystem& fs, consensus::StableStore& stable, const std
   const absl::Status renamed = fs.Rename(home, grave);
   if (!renamed.ok() && !absl::IsNotFound(renamed)) return renamed;
   CAIRN_RETURN_IF_ERROR(fs.SyncDir(topic));
-  CAIRN_RETURN_IF_ERROR(stable.Remove(group));
-  return env::RemoveTree(fs, grave);
+  return stable.Remove(group);
 }
 
 }  // namespace
@@ -159,8 +158,13 @@ absl::StatusOr<std::vector<GroupId>> ReplicaStore::Load(const JournalRecovery& r
     }
     for (const GroupId group : buried) {
       // A replica that was made since has promised since: only the old one's files are left.
-      CAIRN_RETURN_IF_ERROR(here.contains(group) ? env::RemoveTree(fs_, GraveIn(path, group))
-                                                 : Bury(fs_, stable_, path, group));
+      if (here.contains(group)) {
+        CAIRN_RETURN_IF_ERROR(env::RemoveTree(fs_, GraveIn(path, group)));
+        continue;
+      }
+      CAIRN_RETURN_IF_ERROR(Bury(fs_, stable_, path, group));
+      // The next call of Remove returns the error.
+      if (!env::RemoveTree(fs_, GraveIn(path, group)).ok()) unremoved_.push_back(group);
     }
     groups.insert(groups.end(), here.begin(), here.end());
     CAIRN_RETURN_IF_ERROR(fs_.SyncDir(path));
@@ -332,8 +336,10 @@ absl::Status ReplicaStore::Remove(GroupId group) {
   if (!topic.ok() && !absl::IsNotFound(topic.status())) return topic.status();
   CAIRN_RETURN_IF_ERROR(topic.ok() ? Bury(fs_, stable_, *topic, group) : stable_.Remove(group));
   if (journal_ != nullptr) journal_->Unpin(group);
+  if (!topic.ok()) return absl::OkStatus();
+  CAIRN_RETURN_IF_ERROR(env::RemoveTree(fs_, GraveIn(*topic, group)));
   // The last replica takes the directory along.
-  return topic.ok() ? RemoveTopicDirectory(*topic) : absl::OkStatus();
+  return RemoveTopicDirectory(*topic);
 }
 
 }  // namespace cairn::broker

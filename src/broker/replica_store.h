@@ -72,6 +72,8 @@ class ReplicaStore {
   // power cut, replays the journal, and lists the groups whose replicas or rows are here. Before
   // anything else. Directories that are not ours are left alone. Errors: as RecoverJournal.
   absl::StatusOr<std::vector<GroupId>> Load(const JournalRecovery& recovery = {});
+  // The removed replicas whose files Load could not delete. Remove tries again.
+  const std::vector<GroupId>& unremoved() const { return unremoved_; }
 
   // Whether the group has a replica here.
   bool Holds(GroupId group) const;
@@ -115,6 +117,7 @@ class ReplicaStore {
   log::Journal* const journal_;                                  // null: there is none
   const std::shared_ptr<log::IndexCache> index_cache_;           // shared with the logs
   const std::shared_ptr<std::atomic<uint64_t>> damage_counter_;  // likewise
+  std::vector<GroupId> unremoved_;                               // constant after Load
   mutable base::Mutex mutex_;
   // Their creation failed, so a power cut may take away what is there of them.
   std::set<GroupId> unmade_ CAIRN_GUARDED_BY(mutex_);

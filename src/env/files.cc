@@ -178,10 +178,13 @@ absl::Status RemoveTree(FileSystem& fs, const std::string& path) {
   CAIRN_RETURN_IF_ERROR(info.status());
   if (!info->is_directory) return fs.RemoveFile(path);
   CAIRN_ASSIGN_OR_RETURN(const std::vector<DirectoryEntry> entries, fs.List(path));
+  // One file that cannot be removed must not keep the space of the others.
+  absl::Status emptied;
   for (const DirectoryEntry& entry : entries) {
     const std::string child = JoinPath(path, entry.name);
-    CAIRN_RETURN_IF_ERROR(entry.is_directory ? RemoveTree(fs, child) : fs.RemoveFile(child));
+    emptied.Update(entry.is_directory ? RemoveTree(fs, child) : fs.RemoveFile(child));
   }
+  CAIRN_RETURN_IF_ERROR(emptied);
   return RemoveDirOrLink(fs, path);
 }
 

@@ -270,6 +270,7 @@ absl::Status Log::RemoveVictims() {
     status.Update(removed);
     return removed.ok();
   });
+  has_leftovers_ = !victims_.empty();
   status.Update(fs_.SyncDir(options_.directory));
   return status;
 }

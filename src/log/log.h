@@ -160,6 +160,8 @@ class Log {
   // As DeletePrefix. If that leaves no record, it also replaces the last segment by an empty one,
   // after the earlier segments have made room for it.
   absl::Status Trim(Offset offset);
+  // Whether files that are no longer part of the log could not be removed. Trim tries again.
+  bool has_leftovers() const { return has_leftovers_.load(std::memory_order_acquire); }
 
   // Drops everything; the next entry gets start.index and start.offset. start.generation is
   // ignored.
@@ -291,7 +293,9 @@ class Log {
   absl::StatusOr<std::string> ReadHeaderBlock(Offset base) const;
   absl::StatusOr<std::vector<Entry>> ReadFiles(Offset from, Offset limit, size_t max_bytes,
                                                bool hollow, FirstEntry first_entry) const;
-  absl::Status RemoveLeftovers(std::vector<Offset>& bases, std::vector<Offset> kept,
+  // kMayStay: no later segment can be mistaken for the leftover, so the log opens beside it.
+  enum class Leftover : uint8_t { kMustGo, kMayStay };
+  absl::Status RemoveLeftovers(std::vector<Offset>& bases, std::vector<Offset> kept, Leftover kind,
                                std::string_view why, RecoveryReport& report);
   absl::Status RemoveReplaced(std::vector<Offset>& bases, RecoveryReport& report);
   absl::Status RemoveBeforeStart(std::vector<Offset>& bases, RecoveryReport& report);
@@ -356,6 +360,7 @@ class Log {
   // A write of the start failed: the old or the new start may be durable.
   bool start_unsure_ = false;
   std::vector<Offset> victims_;  // bases of segments that are out of the log, and to be removed
+  std::atomic<bool> has_leftovers_{false};  // whether victims_ is not empty
   TailCache::LogId cache_id_ = 0;
 
   std::atomic<uint64_t> start_offset_{0};

@@ -156,13 +156,20 @@ absl::StatusOr<std::string> Log::ReadHeaderBlock(Offset base) const {
 
 // Removes the segments of `bases` that are not in `kept`, and leaves `kept` in it.
 absl::Status Log::RemoveLeftovers(std::vector<Offset>& bases, std::vector<Offset> kept,
-                                  std::string_view why, RecoveryReport& report) {
+                                  Leftover kind, std::string_view why, RecoveryReport& report) {
   if (kept.size() == bases.size()) return absl::OkStatus();
   for (const Offset base : bases) {
     if (std::binary_search(kept.begin(), kept.end(), base)) continue;
-    report.notes.push_back(
-        base::StrCat("removed ", options_.directory, "/", StoreFileName(base), ": ", why));
-    CAIRN_RETURN_IF_ERROR(RemoveSegmentFiles(base));
+    const absl::Status removed = RemoveSegmentFiles(base);
+    if (removed.ok()) {
+      report.notes.push_back(
+          base::StrCat("removed ", options_.directory, "/", StoreFileName(base), ": ", why));
+      continue;
+    }
+    if (kind == Leftover::kMustGo) return removed;
+    report.notes.push_back(base::StrCat("an unused file stays for now: ", removed.message()));
+    victims_.push_back(base);
+    has_leftovers_ = true;
   }
   bases = std::move(kept);
   return fs_.SyncDir(options_.directory);
@@ -191,9 +198,10 @@ absl::Status Log::RemoveReplaced(std::vector<Offset>& bases, RecoveryReport& rep
       unsure = base;
     }
   }
-  CAIRN_RETURN_IF_ERROR(
-      RemoveLeftovers(bases, std::move(of_this_life), "it predates a reset of the log", report));
-  return RemoveLeftovers(bases, std::move(kept), "a cleaned file has its entries", report);
+  CAIRN_RETURN_IF_ERROR(RemoveLeftovers(bases, std::move(of_this_life), Leftover::kMustGo,
+                                        "it predates a reset of the log", report));
+  return RemoveLeftovers(bases, std::move(kept), Leftover::kMayStay,
+                         "a cleaned file has its entries", report);
 }
 
 // Segments wholly before the start: their removal was under way when the process ended. Torn rolls
@@ -207,7 +215,7 @@ absl::Status Log::RemoveBeforeStart(std::vector<Offset>& bases, RecoveryReport& 
     if (DecodeStoreHeader(block).ok()) first = i;
   }
   return RemoveLeftovers(bases, {bases.begin() + static_cast<std::ptrdiff_t>(first), bases.end()},
-                         "the log starts after it", report);
+                         Leftover::kMayStay, "the log starts after it", report);
 }
 
 // Whether the segment at `base`, which is not the first, is what a roll has left that failed:
@@ -270,7 +278,8 @@ absl::Status Log::RemoveTornRolls(std::vector<Offset>& bases, RecoveryReport& re
     CAIRN_RETURN_IF_ERROR(ClearStaleCloseMark(fs_, options_.directory,
                                               HeaderFor(kept.back(), start_.index, start_.term)));
   }
-  return RemoveLeftovers(bases, std::move(kept), "a failed segment roll", report);
+  return RemoveLeftovers(bases, std::move(kept), Leftover::kMustGo, "a failed segment roll",
+                         report);
 }
 
 // Opens the segments from the last to the first, because each one's end is where the next begins.
@@ -381,6 +390,7 @@ absl::Status Log::CheckEnds(RecoveryReport& report) {
 absl::Status Log::RemoveOrphanIndexes(const std::vector<env::DirectoryEntry>& names) {
   std::set<std::string> known;
   for (const auto& segment : segments()) known.insert(IndexFileName(segment->base_offset()));
+  for (const Offset base : victims_) known.insert(IndexFileName(base));
   bool removed = false;
   for (const auto& entry : names) {
     if (entry.is_directory || !entry.name.ends_with(".index") || !IsKnownName(entry.name) ||

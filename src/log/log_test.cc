@@ -206,6 +206,36 @@ TEST_F(LogTest, ASegmentThatTheDiskDoesNotLetGoIsRemovedLater) {
   log_.reset();
 }
 
+TEST_F(LogTest, OpensBesideADeletedSegmentThatCannotBeRemoved) {
+  for (const std::string& stuck : {StoreFileName(Offset(0)), IndexFileName(Offset(0))}) {
+    env::SimFileSystem disk(1);
+    OpenOn(disk);
+    for (int i = 0; i < 300; ++i) ASSERT_TRUE(Append(std::string(1000, 'x')).ok());
+    disk.SetFaultInjector([&stuck](const env::SimCall& call) {
+      const bool fails = call.op == env::SimOp::kRemoveFile && call.path.ends_with(stuck);
+      return fails ? env::SimFault::kIoError : env::SimFault::kNone;
+    });
+    EXPECT_FALSE(log_->DeletePrefix(Offset(299)).ok());
+    ASSERT_TRUE(log_->Close().ok());
+
+    const LogOptions options = log_->options();
+    log_.reset();
+    RecoveryReport report;
+    auto reopened = Log::Open(disk, clock_, options, report);
+    ASSERT_TRUE(reopened.ok()) << reopened.status();
+    log_ = *std::move(reopened);
+    EXPECT_EQ(log_->start_offset(), Offset(299));
+    EXPECT_TRUE(log_->has_leftovers());
+    EXPECT_TRUE(Append("next").ok());
+
+    disk.SetFaultInjector(nullptr);
+    EXPECT_TRUE(log_->Trim(Offset()).ok());
+    EXPECT_FALSE(log_->has_leftovers());
+    EXPECT_FALSE(disk.Stat("/log/" + stuck).ok());
+    log_.reset();
+  }
+}
+
 TEST_F(LogTest, ATornTailIsCutAndTheLogGoesOn) {
   ASSERT_TRUE(Append("first").ok());
   const auto size = fs_->Stat(StorePath(0))->size_bytes;

@@ -57,6 +57,7 @@ consensus::ForcedConfiguration ForcedFor(const Metadata& metadata, GroupId group
 Arranger::Arranger(Dependencies dependencies, const std::vector<GroupId>& held, Offset floor)
     : dependencies_(std::move(dependencies)), floor_(floor), scope_(*dependencies_.loop) {
   for (const GroupId group : held) lives_[group] = Life{};
+  for (const GroupId group : dependencies_.host->unremoved()) lives_[group].state = State::kRefused;
 }
 
 void Arranger::Follow(std::shared_ptr<const MetadataView> view) {
@@ -271,7 +272,8 @@ void Arranger::Close(GroupId group, const absl::Status& why, uint64_t parting) {
 }
 
 void Arranger::Remove(GroupId group, const absl::Status& why) {
-  CAIRN_DCHECK(WasDeleted(view_->metadata, group) || lives_.at(group).departure.has_value(),
+  CAIRN_DCHECK(WasDeleted(view_->metadata, group) || lives_.at(group).departure.has_value() ||
+                   lives_.at(group).state == State::kRefused,
                "a replica is deleted only with its topic, or after its group has removed it");
   lives_[group].state = State::kRemoving;
   const auto duty =

@@ -225,5 +225,44 @@ TEST_F(DutyReportTest, ANodeThatAnswersButReportsNothingIsNamed) {
   EXPECT_TRUE(RunUntil([&] { return !Says(asked, "duties"); })) << WhatIsSaidBy(asked);
 }
 
+TEST_F(DutyReportTest, ARepairThatFindsNoIntactCopyIsNamed) {
+  ASSERT_NO_FATAL_FAILURE(Create("t", 1));
+  ASSERT_NO_FATAL_FAILURE(Fill("t", 15));
+  for (size_t at = 0; at < cluster_.size(); ++at) {
+    ASSERT_TRUE(cluster_.machine(at).Rot(Machine::Rotting::kFirstEntry, "/t~"));
+    cluster_.machine(at).Crash(false);
+  }
+  for (size_t at = 0; at < cluster_.size(); ++at) cluster_.machine(at).Boot();
+  EXPECT_TRUE(RunLonger([&] { return Says(0, "duty \"repair\""); })) << WhatIsSaidBy(0);
+}
+
+TEST_F(DutyReportTest, FilesThatCannotBeRemovedStayADutyAfterARestart) {
+  for (const char* name : {"purged", "gone"}) {
+    ASSERT_NO_FATAL_FAILURE(Create(name, 1));
+    ASSERT_NO_FATAL_FAILURE(Fill(name, 20));
+  }
+  Machine& machine = cluster_.machine(0);
+  machine.SetLastingFault({{env::SimOp::kRemoveFile, "00000.store"}});
+  DeleteRecords("purged", Offset(20));
+  cluster_.OrderAndWait(cluster::DeleteTopic{"gone"});
+  const auto names_both = [this] {
+    return Says(1, "duty \"retention\"") && Says(1, "duty \"replica_removal\"");
+  };
+  ASSERT_TRUE(RunLonger(names_both)) << WhatIsSaidBy(1);
+  EXPECT_LT(StoredBytes(0, "gone"), 10 * kRecordBytes);
+
+  machine.Crash(false);
+  world_.fabric.RunFor(15 * kSecond);  // its report expires
+  machine.Boot();
+  ASSERT_TRUE(RunLonger([&] { return Settled() && names_both(); })) << WhatIsSaidBy(1);
+  EXPECT_TRUE(machine.works());
+  EXPECT_FALSE(Says(1, "cannot open")) << WhatIsSaidBy(1);
+
+  machine.SetLastingFault(std::nullopt);
+  EXPECT_TRUE(RunLonger([this] { return WhatIsSaidBy(1) == "said:\n"; })) << WhatIsSaidBy(1);
+  EXPECT_EQ(StoredBytes(0, "gone"), 0);
+  EXPECT_LT(StoredBytes(0, "purged"), kRecordBytes);
+}
+
 }  // namespace
 }  // namespace cairn::sim
