@@ -9,6 +9,9 @@
 namespace cairn::telemetry {
 namespace {
 
+// Other releases recognize a problem by this prefix.
+constexpr std::string_view kDutyProblem = "background duty ";
+
 constexpr int64_t kDutySecondMs = 1'000;
 constexpr int64_t kDutyMinuteMs = 60 * kDutySecondMs;
 
@@ -64,6 +67,15 @@ std::string InOneLine(std::string_view text, size_t max_bytes) {
 }
 
 }  // namespace
+
+// Nodes of 0.6 report some of the duties in words of their own.
+bool IsDutyProblem(std::string_view why) {
+  if (why.starts_with("queue "))
+    return why.find(" cannot write dead letters to ") != std::string_view::npos;
+  return why.starts_with(kDutyProblem) || why.starts_with("its archive: ") ||
+         why.starts_with("its log compaction is ") ||
+         why.starts_with("its disk has too little space for compaction");
+}
 
 std::string_view NameOf(Duty duty) { return kDutySpecs[static_cast<size_t>(duty)].name; }
 

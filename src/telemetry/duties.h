@@ -51,9 +51,8 @@ inline constexpr size_t kDutyCount = static_cast<size_t>(Duty::kNodeState) + 1;
 // The value of the metric's label.
 std::string_view NameOf(Duty duty);
 
-// Begins each DutyRow::problem. A controller of an earlier release passes on only the text of a
-// node's problems, so clients recognize duties by this prefix.
-inline constexpr std::string_view kDutyProblem = "background duty ";
+// Whether a line of `cluster why` is about a duty.
+bool IsDutyProblem(std::string_view why);
 
 // The state of one duty. Ages are absent if there was no such event.
 struct DutyRow {

@@ -107,5 +107,15 @@ TEST_F(DutyTableTest, AProblemIsOneLineOfLimitedLength) {
   EXPECT_LT(Row().problem.size(), 1'000U);
 }
 
+TEST(DutyProblemTest, IsRecognizedInTheWordsOfEachRelease) {
+  EXPECT_TRUE(IsDutyProblem("background duty \"retention\" has been failing for 12 s: no access"));
+  EXPECT_TRUE(IsDutyProblem("its archive: the store does not create an object"));
+  EXPECT_TRUE(IsDutyProblem("its log compaction is more than an hour behind"));
+  EXPECT_TRUE(IsDutyProblem("its disk has too little space for compaction"));
+  EXPECT_TRUE(IsDutyProblem("queue jobs cannot write dead letters to failed: no such topic"));
+  EXPECT_FALSE(IsDutyProblem("its disk is full: /data has no space for records"));
+  EXPECT_FALSE(IsDutyProblem("it is waiting for the archive before opening partition t/0"));
+}
+
 }  // namespace
 }  // namespace cairn::telemetry

@@ -43,7 +43,7 @@ absl::StatusOr<HealthVerdict> ReadHealth(Admin& admin, const HealthFlags& flags)
   for (const WaitInfo& wait : waits) {
     // Waiting does not set a clock, and the node serves meanwhile.
     const bool is_clock = wait.why.starts_with(cluster::kClockTrouble);
-    const bool is_ignored = flags.ignores_duties && wait.why.starts_with(telemetry::kDutyProblem);
+    const bool is_ignored = flags.ignores_duties && telemetry::IsDutyProblem(wait.why);
     std::vector<std::string>& lines = is_clock || is_ignored ? health.warnings : health.problems;
     lines.push_back(base::StrCat(wait.about, ": ", wait.why));
   }
