@@ -51,6 +51,12 @@ struct TrimJob {
   bool is_saved = false;
 };
 
+// Only committed records are removed. After a restart, the high watermark is unknown until the
+// leader commits again, which full disks can prevent. The producer snapshot then proves the commit.
+Offset TrimLimit(const ShardPartition& partition, const consensus::RaftCounters& counters) {
+  return counters.no_space ? partition.committed_end() : partition.high_watermark();
+}
+
 }  // namespace
 
 void ShardPartition::DeleteBefore(Offset offset) {
@@ -75,7 +81,8 @@ void ShardPartition::ChooseExpired(const log::RetentionPolicy& policy,
     self->ExpireProducers();
     if (self->has_transactions()) self->ForgetAbortedBefore(log->first().offset);
 
-    const Offset expired = log->ExpiredEnd(policy, self->high_watermark());
+    const Offset limit = TrimLimit(*self, self->dependencies_.counters->raft);
+    const Offset expired = log->ExpiredEnd(policy, limit);
     const Offset known = std::max(log->start_offset(), self->trim_.expired_before);
     self->RequestRoll(policy);
     self->ContinueTrim();
@@ -100,10 +107,10 @@ void ShardPartition::ContinueTrim() {
   CAIRN_DCHECK_ON(*dependencies_.loop);
   if (trim_.is_running || !CheckOpen().ok()) return;
   const Offset wanted = std::max(trim_.expired_before, deleted_before());
-  const Offset before = std::min(wanted, high_watermark());
+  const Offset before = std::min(wanted, TrimLimit(*this, dependencies_.counters->raft));
   const bool moves_start = before > replica_->log()->start_offset();
-  // A failed job may have left files before the start.
-  if (!moves_start && trim_.roll_before == Offset() && !trim_.retry_ns.has_failed()) return;
+  const bool is_unfinished = trim_.retry_ns.has_failed() || replica_->log()->has_leftovers();
+  if (!moves_start && trim_.roll_before == Offset() && !is_unfinished) return;
 
   const bool has_more_expired = std::min(trim_.expired_before, before) > trim_.attempted_before;
   const int64_t pause_ns = trim_.not_before_ns - dependencies_.clock->MonotonicNs();

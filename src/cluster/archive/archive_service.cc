@@ -336,8 +336,10 @@ void ArchiveService::SetUsable(absl::Status usable) {
 void ArchiveService::Refresh(absl::AnyInvocable<void()> done) {
   env::ByExecutor<Led> led;
   for (const auto& hosted : dependencies_.node->host().All()) {
-    if (hosted->replica != nullptr && hosted->replica->serves())
-      led[hosted->loop].push_back({hosted, {}});
+    if (hosted->replica == nullptr) continue;
+    // A leader on a full disk serves only reads. Its uploads let local retention free the disk.
+    const bool leads = hosted->replica->serves() || hosted->replica->serves_reads();
+    if (leads) led[hosted->loop].push_back({hosted, {}});
   }
   // The results leave out partitions that this node no longer leads.
   const base::Gather<std::vector<Led>> all(

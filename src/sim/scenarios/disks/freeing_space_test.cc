@@ -2,8 +2,10 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 
+#include "cluster/replicas/retention.h"
 #include "consensus/raft/disk_reserve.h"
 #include "sim/scenarios/disks/topics_testing.h"
 
@@ -70,6 +72,42 @@ TEST_F(FreeingSpaceTest, ALargeWriteLeavesTheFloorAndIsReportedAsAFullDisk) {
   }
 }
 
+// The followers have no room for the leader's last batch, so its next term commits nothing.
+TEST_F(FreeingSpaceTest, RecordsExpireAfterARestartThatLeavesThePartitionWithoutACommit) {
+  constexpr int64_t kTailBytes = 900'000;
+  constexpr uint64_t kFreeBytes = 1'500'000;
+  constexpr int kRecords = 150;
+  ASSERT_NO_FATAL_FAILURE(Create("t", 1, {.segment_bytes = 200'000}));
+  ASSERT_NO_FATAL_FAILURE(Fill("t", kRecords));
+  world_.fabric.RunFor(15 * kSecond);  // the preferred leader takes over, and producers are saved
+  const GroupId group = Find("t").group(0);
+  const size_t leader = *cluster_.MachineOf(cluster_.machine(0).node().LeaderOf(group));
+  const std::array<Machine*, 2> followers = {&cluster_.machine((leader + 1) % 3),
+                                             &cluster_.machine((leader + 2) % 3)};
+  for (Machine* follower : followers) follower->SetFreeBytes(kFreeBytes);
+  log::BatchBuilder builder;
+  builder.Add(std::nullopt, std::string(kTailBytes, 'x'), world_.clock.WallMs());
+  cluster_.machine(leader).node().OpenPartition(group)->Produce(builder.Take(), std::nullopt,
+                                                                [](const auto&) {});
+  ASSERT_TRUE(
+      RunUntil([&] { return StoredBytes(leader, "t") > kRecords * kRecordBytes + kTailBytes; }));
+  world_.fabric.RunFor(kSecond / 5);
+
+  for (size_t at = 0; at < cluster_.size(); ++at) cluster_.machine(at).Crash(false);
+  // One follower at a time, so that the longest log wins.
+  cluster_.machine(leader).Boot();
+  for (Machine* follower : followers) {
+    follower->Boot();
+    follower->SetFreeBytes(kFreeBytes);
+    world_.fabric.RunFor(10 * kSecond);
+  }
+  ASSERT_EQ(cluster_.machine(leader).node().OpenPartition(group)->high_watermark(), Offset(0));
+
+  Alter("t", {.retention_ms = 1'000});
+  EXPECT_TRUE(RunLonger([&] { return AllStoreLessThan(kRecordBytes); }));
+  EXPECT_TRUE(RunLonger([&] { return TryProduce(group); }));
+}
+
 // The periodic pass comes only after 10 MB.
 TEST_F(FreeingSpaceTest, ALogKeepsItsSizeLimitBetweenPasses) {
   constexpr int64_t kLimitBytes = 1 << 20;
@@ -124,6 +162,47 @@ TEST_F(FreeingSpaceTest, ALongerRetentionCancelsAFailingRemoval) {
   cluster_.machine(0).SetLastingFault(std::nullopt);
   EXPECT_TRUE(RunUntil([&] { return !Says(0, "duty"); })) << WhatIsSaidBy(0);
   EXPECT_EQ(FirstLog().start_offset(), Offset(0));
+}
+
+TEST_F(FreeingSpaceTest, ANearlyFullDiskGetsPassesMoreOften) {
+  Machine& machine = cluster_.machine(0);
+  const auto longest_pause_ms = [&] {
+    world_.fabric.RunFor(10 * kSecond);
+    int64_t longest_ms = 0;
+    for (int look = 0; look < 100; ++look) {
+      world_.fabric.RunFor(kSecond / 10);
+      const auto rows = machine.node().duties()->Rows();
+      const auto& row = rows[static_cast<size_t>(telemetry::Duty::kRetention)];
+      longest_ms = std::max(longest_ms, row.success_age_ms.value_or(0));
+    }
+    return longest_ms;
+  };
+  EXPECT_GT(longest_pause_ms(), 2 * cluster::kLowSpacePassMs);
+  machine.SetDiskSize(1'000'000'000);
+  machine.SetOtherBytes(960'000'000);
+  EXPECT_LE(longest_pause_ms(), cluster::kLowSpacePassMs);
+}
+
+class FreeingArchivedSpaceTest : public FreeingSpaceTest {
+ protected:
+  void SetUp() override {
+    world_.archives = true;
+    FreeingSpaceTest::SetUp();
+  }
+};
+
+TEST_F(FreeingArchivedSpaceTest, AFullSoleReplicaUploadsItsRecordsAndThenDropsThem) {
+  cluster_.machine(0).node().CreateTopic("t", 1, 1, {.local_retention_bytes = kRecordBytes},
+                                         [](const auto&) {});
+  ASSERT_TRUE(RunUntil([&] { return topic() != nullptr && cluster_.Unsettled(true).empty(); }));
+  world_.store.SetFailure(env::SimObjectStore::Request::kPut, absl::InternalError("simulated"));
+  ASSERT_NO_FATAL_FAILURE(Fill("t", 30));
+  SetAllFree(consensus::kLastReservedBytes);
+  ASSERT_FALSE(TryProduce(Find("t").group(0)));
+  world_.fabric.RunFor(5 * kSecond);
+
+  world_.store.SetFailure(env::SimObjectStore::Request::kPut, absl::OkStatus());
+  EXPECT_TRUE(RunLonger([&] { return AllStoreLessThan(15 * kRecordBytes); })) << WhatIsSaidBy(0);
 }
 
 }  // namespace
