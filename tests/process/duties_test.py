@@ -49,6 +49,18 @@ class DutiesTest(unittest.TestCase):
         self.assertIn("a background duty has recovered", node.output())
         self.assertEqual([path.name for path in obstacle.parent.glob("*.store")], [f"{10:020}.store"])
 
+    def test_state_snapshots_that_the_archive_rejects_are_a_problem(self):
+        archive = self.lab.directory / "archive"
+        archive.mkdir()
+        cluster = Cairn(self.lab, "node", 1, ("--archive-url", archive.as_uri(), "--archive-delay-ms", "1000"))
+        folder = wait_until(lambda: list(archive.glob("*/state")), "the first snapshot is written")[0]
+        shutil.rmtree(folder)
+        folder.touch()
+        cluster.run("topic", "create", "orders")
+        cluster.run_until_ok("cluster", "why", saying='"state_snapshots" has been failing')
+        folder.unlink()
+        cluster.run_until_ok("cluster", "health")
+
     def test_security_files_that_are_not_in_use_are_a_problem_until_they_are_corrected(self):
         cluster = Cairn(self.enterContext(Lab(CAIRN, under=["secured"])), "node")
         cluster.await_settled()

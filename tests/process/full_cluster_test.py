@@ -84,7 +84,7 @@ class Drill:
         self.images = lab.directory / "images"
         self.images.mkdir()
         shell("mount", "-t", "tmpfs", "none", self.images)
-        self.cluster = Cairn(lab, "node", 3, prepare=self.give_volume)
+        self.cluster = Cairn(lab, "node", 3, ("--journal-bytes", "1"), prepare=self.give_volume)
         self.cluster.run("cluster", "balance", "pause")
         self.cluster.run("topic", "create", "events", "--partitions", str(PARTITIONS), "--timeout", str(LIMIT_S))
         self.cluster.run("topic", "create", "bulk", "--partitions", "2", "--segment-bytes", "8000000")
@@ -127,6 +127,12 @@ class Drill:
         # This needs a login, and so a controller.
         self.cluster.run_until_ok("topic", "list", limit_s=LIMIT_S)
 
+    def fill_and_restart(self, topic, how):
+        self.fill(topic)
+        self.restart(how)
+        # A restart gives the journal's space back.
+        self.fill(topic)
+
     def expect_recovery(self, remedy):
         began, before = time.monotonic(), self.free_mb()
         try:
@@ -148,8 +154,10 @@ class Drill:
         self.cluster.run_until_ok("topic", "delete-records", topic, "--before", "end", "--yes", "--timeout", "60", limit_s=LIMIT_S)
 
     def move_a_replica(self):
-        """Frees one node. The others stay full."""
+        """Frees the last full node. A majority of the replicas must have space to commit the move."""
         first = self.cluster.nodes[0]
+        for volume in self.volumes[1:]:
+            volume.enlarge()
         spare = Node(self.lab, "spare", *first.flags)
         spare.joins, spare.environment = [first], first.environment
         spare.start_listening()
@@ -160,44 +168,37 @@ class Drill:
 
     def run(self):
         began = time.monotonic()
-        self.fill("events")
-        # No record has expired yet, and no command follows the restart.
-        self.alter("events", "--retention-ms", f"{time.monotonic() - began + 10:.0f}s")
-        self.restart(signal.SIGTERM)
+        self.fill_and_restart("events", signal.SIGTERM)
+        # No record has expired yet.
+        self.alter("events", "--retention-ms", f"{time.monotonic() - began:.0f}s")
         self.expect_recovery("expiry")
         self.alter("events", "--retention-ms", "-1")
 
-        self.fill("events")
-        self.restart(signal.SIGKILL)
+        self.fill_and_restart("events", signal.SIGKILL)
         self.alter("events", "--retention-ms", "1s")
         self.expect_recovery("a shorter retention")
         self.alter("events", "--retention-ms", "-1")
 
-        self.fill("events")
-        self.restart(signal.SIGTERM)
+        self.fill_and_restart("events", signal.SIGTERM)
         self.delete_records("events")
         self.expect_recovery("delete-records")
 
-        self.fill("bulk")
-        self.restart(signal.SIGKILL)
+        self.fill_and_restart("bulk", signal.SIGKILL)
         self.alter("bulk", "--retention-bytes", "10000000")
         self.expect_recovery("a lower size limit")
         self.alter("bulk", "--retention-bytes", "-1")
 
-        self.fill("bulk")
-        self.restart(signal.SIGTERM)
+        self.fill_and_restart("bulk", signal.SIGTERM)
         for volume in self.volumes:
             volume.enlarge()
         self.expect_recovery("a larger volume")
 
-        self.fill("bulk")
-        self.restart(signal.SIGTERM)
+        self.fill_and_restart("bulk", signal.SIGTERM)
         self.cluster.run_until_ok("topic", "delete", "bulk", "--yes", limit_s=LIMIT_S)
         self.expect_recovery("topic delete")
 
         self.cluster.run("topic", "create", "bulk", "--partitions", "2")
-        self.fill("bulk")
-        self.restart(signal.SIGTERM)
+        self.fill_and_restart("bulk", signal.SIGTERM)
         self.move_a_replica()
 
 

@@ -213,5 +213,24 @@ TEST_F(OpenTransactionTest, ItsTimeoutContinuesUnderANewCoordinator) {
   EXPECT_FALSE(IsOpen());
 }
 
+TEST_F(OpenTransactionTest, AMarkerThatCannotBeWrittenIsReportedUntilItIs) {
+  const std::string problem = "duty \"transaction_markers\"";
+  ASSERT_NO_FATAL_FAILURE(Begin());
+  for (const size_t i : cluster_.InService()) {
+    cluster_.machine(i).SetLastingFault({{env::SimOp::kWrite, "/t~"}});
+  }
+  Ask({.operation = transactions::Operation::kEnd,
+       .id = "a",
+       .producer = producer_,
+       .commit = true});
+  world_.fabric.RunFor(kMinute);
+  EXPECT_TRUE(Says(0, problem)) << WhatIsSaidBy(0);
+
+  for (const size_t i : cluster_.InService()) cluster_.machine(i).SetLastingFault(std::nullopt);
+  world_.fabric.RunFor(kMinute);
+  EXPECT_FALSE(IsOpen());
+  EXPECT_FALSE(Says(0, problem)) << WhatIsSaidBy(0);
+}
+
 }  // namespace
 }  // namespace cairn::sim
