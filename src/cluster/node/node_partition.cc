@@ -65,7 +65,7 @@ std::shared_ptr<RemoteLog> NodePartition::Remote(
     return remote_;
   }
   if (!of_leader && routes_.NodeWithRecords(group_, false).value() == 0) return here();
-  auto next = routes_.RemoteLogOf(group_, of_leader, isolation_);
+  auto next = routes_.RemoteLogOf(group_, of_leader, reads_, isolation_);
   // A failover or a new cleanup policy changes the source between two calls of a reader. The end
   // that it has waited for must not go back.
   base::MutexLock lock(mutex_);
@@ -82,12 +82,12 @@ std::shared_ptr<RemoteLog> NodePartition::Remote(
 
 bool NodePartition::SpeaksForLeader(const broker::HostedReplica& local) const {
   return local.replica->serves_reads() ||
-         (reads_ != ReadsFrom::kLeader &&
+         (reads_ != ReadsFrom::kLeader && reads_ != ReadsFrom::kLeaderForNode &&
           IsAuthority(local, core_.id(), core_.metadata()->metadata));
 }
 
 bool NodePartition::NeedsLeader(const std::shared_ptr<const broker::HostedReplica>& local) const {
-  if (reads_ == ReadsFrom::kLeader) return true;
+  if (reads_ == ReadsFrom::kLeader || reads_ == ReadsFrom::kLeaderForNode) return true;
   if (local != nullptr) return local->partition->is_compacted();
   const auto view = core_.metadata();
   const Topic* const topic = view->metadata.FindTopic(TopicOf(group_));
@@ -431,7 +431,7 @@ void NodePartition::AwaitPlace(LogPlace place, EndIs end, Ready ready) {
 // Asks the leader for the high watermark, and waits until the local replica reaches it.
 void NodePartition::BarrierOfLeader(const std::shared_ptr<const broker::HostedReplica>& local,
                                     Ready done) {
-  routes_.RemoteLogOf(group_, true, broker::Isolation::kUncommitted)
+  routes_.RemoteLogOf(group_, true, reads_, broker::Isolation::kUncommitted)
       ->Ask({.barrier = true}, [self = shared_from_this(), local, done = std::move(done)](
                                    const absl::StatusOr<ReadAnswer>& answer) mutable {
         if (!answer.ok()) return done(answer.status());

@@ -84,14 +84,17 @@ void PartitionRoutes::OnProduce(ForwardedProduce produce, broker::Partition::Pro
 }
 
 std::shared_ptr<RemoteLog> PartitionRoutes::RemoteLogOf(GroupId group, bool of_leader,
+                                                        ReadsFrom reads,
                                                         broker::Isolation isolation) {
-  return remote_logs_.Find(group, of_leader, isolation, [&] {
+  const bool is_uncounted = reads == ReadsFrom::kLeaderForNode;
+  return (is_uncounted ? uncounted_logs_ : remote_logs_).Find(group, of_leader, isolation, [&] {
     return std::make_shared<RemoteLog>(
         RemoteLog::Dependencies{
             .clock = core_.dependencies.clock,
             .loop = core_.host->executors(group).loop,
             .ask =
-                [this](const ReadRequest& request, RemoteLog::Answered answered) {
+                [this, is_uncounted](ReadRequest request, RemoteLog::Answered answered) {
+                  if (is_uncounted) request.uncounted.emplace(true);
                   AskForRecords(request, std::move(answered));
                 },
             .memory = core_.forwarded_memory},

@@ -18,9 +18,10 @@ struct ForwardedProduce;
 
 // Where a partition is read. Appends go to the leader, except with kHere.
 enum class ReadsFrom : uint8_t {
-  kAnyReplica,  // the local replica, else a remote one; kLeader for compacted topics
-  kLeader,      // the leader, local or remote
-  kHere,        // the local replica only: for other nodes and coordinators
+  kAnyReplica,     // the local replica, else a remote one; kLeader for compacted topics
+  kLeader,         // the leader, local or remote
+  kHere,           // the local replica only: for other nodes and coordinators
+  kLeaderForNode,  // as kLeader, for the node's own use: no record counts as consumed
 };
 
 class PartitionRoutes {
@@ -31,7 +32,10 @@ class PartitionRoutes {
   std::shared_ptr<broker::Partition> Open(std::string name, GroupId group, ReadsFrom reads,
                                           broker::Isolation isolation);
   // Drops the waiting readers without an answer.
-  void DropWaiting() { remote_logs_.DropWaiting(); }
+  void DropWaiting() {
+    remote_logs_.DropWaiting();
+    uncounted_logs_.DropWaiting();
+  }
 
   // ---- for NodePartition ----
   // Hands a batch to the leader on another node.
@@ -39,7 +43,7 @@ class PartitionRoutes {
                std::optional<Offset> expected_offset,
                broker::Partition::ProduceCallback done) const;
   // `of_leader`: only the leader's records count.
-  std::shared_ptr<RemoteLog> RemoteLogOf(GroupId group, bool of_leader,
+  std::shared_ptr<RemoteLog> RemoteLogOf(GroupId group, bool of_leader, ReadsFrom reads,
                                          broker::Isolation isolation);
   // Returns another node that has the records and answers, or 0.
   NodeId NodeWithRecords(GroupId group, bool of_leader) const;
@@ -51,6 +55,7 @@ class PartitionRoutes {
 
   NodeCore& core_;
   RemoteLogs remote_logs_;
+  RemoteLogs uncounted_logs_;  // of ReadsFrom::kLeaderForNode
 };
 
 // Gives the batch of a Kafka producer a short window, unless a node would pass the attribute on to

@@ -38,6 +38,7 @@ struct ReadRequest {
   int32_t max_bytes = 0;
   int32_t wait_ms = 0;                 // how long to wait for the first batch
   kafka::Tagged<bool> committed = {};  // as broker::Isolation::kCommitted
+  kafka::Tagged<bool> uncounted = {};  // no client gets the records
 
   static void Fields(auto& self, auto& v) {
     v("group", self.group);
@@ -50,6 +51,7 @@ struct ReadRequest {
     v("max_bytes", self.max_bytes);
     v("wait_ms", self.wait_ms);
     v("committed", self.committed, kafka::FieldRule().Tag(0));
+    v("uncounted", self.uncounted, kafka::FieldRule().Tag(1));
   }
 };
 

@@ -74,7 +74,7 @@ class RemoteRead : public std::enable_shared_from_this<RemoteRead> {
       if (!entry.header.is_marker()) records += entry.header.records_left();
       bytes += entry.header.body_bytes;
     }
-    if (records > 0) place_.partition->CountConsumed(records, bytes);
+    if (records > 0 && !request_.uncounted) place_.partition->CountConsumed(records, bytes);
     done_(std::move(answer_));
   }
 
