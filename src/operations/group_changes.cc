@@ -59,11 +59,25 @@ class GroupConfiguring : public std::enable_shared_from_this<GroupConfiguring> {
   }
   bool DirectsLetters() const { return Sets(kDeadLetterTopic) || Sets(kDeadLetterCopies); }
 
+  // A declared queue copies its failed jobs by default. That is stored as a setting, so that it is
+  // authorized like one, and so that the queues of earlier releases stay as they are.
+  bool BeginsToCopy() const {
+    const bool is_unchanged = cluster::LacksCopySetting(before_) && !Changes(kDeadLetterTopic);
+    if (!cluster::LacksCopySetting(after_) || is_unchanged) return false;
+    // Another user may have named the topic in order to read the jobs there.
+    return Sets(kDeadLetterTopic) || TextOf(before_, kDeadLetterCopies) == "true" ||
+           context_.guard.May(kProduce, TextOf(after_, kDeadLetterTopic));
+  }
+
   absl::Status Validate() {
     change_.settings.erase(std::string(kDeadLetterAuthor.name));
     cluster::GroupSettingsTable table = view_->metadata.group_settings;
     CAIRN_RETURN_IF_ERROR(Change(table, change_));
     after_ = cluster::SettingsOfGroup(table, group_);
+    if (BeginsToCopy()) {
+      change_.settings[std::string(kDeadLetterCopies.name)] = "true";
+      after_[std::string(kDeadLetterCopies.name)] = "true";
+    }
     // The cluster writes dead letters on behalf of this user.
     if (Sets(kDeadLetterTopic)) {
       CAIRN_RETURN_IF_ERROR(

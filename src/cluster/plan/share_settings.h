@@ -87,6 +87,11 @@ GroupSettings WithQueueDefaults(GroupSettings settings);
 // Without those that only nodes use.
 GroupSettings VisibleSettings(GroupSettings settings);
 bool DiscardsFailedJobs(const GroupSettings& settings);
+// True for a declared queue with a dead-letter topic that does not say whether it copies jobs.
+inline bool LacksCopySetting(const GroupSettings& settings) {
+  return !TextOf(settings, kQueueTopics).empty() && !TextOf(settings, kDeadLetterTopic).empty() &&
+         !IsSet(settings, kDeadLetterCopies);
+}
 // Whether workers may take jobs from the topic. Errors: FAILED_PRECONDITION with the reason.
 absl::Status CheckQueueReads(const GroupSettings& settings, std::string_view topic);
 
