@@ -7,6 +7,7 @@
 #include "base/printable.h"
 #include "base/strings.h"
 #include "broker/schema_topic.h"
+#include "cluster/plan/share_settings.h"
 #include "security/users/user.h"
 
 namespace cairn::state {
@@ -206,10 +207,25 @@ class Planner {
     plan_.changes.push_back({ActionFor(!old.empty(), !limits.empty()), subject, details, edit});
   }
 
-  void Group(const std::string& group, const Configs& old, const Configs& settings) {
+  void Group(const std::string& group, const Configs& old, Configs settings) {
+    const auto keep = [&](const cluster::GroupSetting& setting) {
+      if (IsSet(old, setting)) settings.emplace(setting.name, TextOf(old, setting));
+    };
+    if (options_.keeps_pauses) keep(cluster::kQueuePaused);
+    // The cluster adds this setting to a new queue.
+    if (cluster::LacksCopySetting(settings) && TextOf(old, cluster::kDeadLetterCopies) == "true")
+      keep(cluster::kDeadLetterCopies);
+
+    const std::string subject = GroupSubject(group);
+    if (cluster::LacksCopySetting(old) && cluster::LacksCopySetting(settings) &&
+        TextOf(old, cluster::kDeadLetterTopic) == TextOf(settings, cluster::kDeadLetterTopic)) {
+      plan_.warnings.push_back(
+          base::StrCat(subject, " writes dead letters without their jobs; set ",
+                       cluster::kDeadLetterCopies.name, " to true, or to false to accept that"));
+    }
+
     std::vector<std::string> details;
     const cluster::ConfigureGroup edit{.group = group, .settings = Edits(old, settings, details)};
-    const std::string subject = GroupSubject(group);
     if (details.empty() || !Accepts(subject, CheckGroupSettings(group, Resulting(old, settings)))) {
       return;
     }

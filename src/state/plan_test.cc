@@ -36,6 +36,27 @@ quotas: [{user: shop, connections: 3}])");
               ElementsAre("- topic old"));
 }
 
+TEST(PlanTest, AMirrorEndsAPauseThatAFileLeaves) {
+  const ClusterState current =
+      Parsed("groups: {q: {cairn.queue.topics: t, cairn.queue.paused: true}}");
+  const ClusterState wanted = Parsed("groups: {q: {cairn.queue.topics: t}}");
+  EXPECT_THAT(LinesOf(MakePlan(current, wanted, {.deletes = true, .keeps_pauses = true})),
+              IsEmpty());
+  EXPECT_THAT(LinesOf(MakePlan(current, wanted, {.deletes = true})),
+              ElementsAre(HasSubstr("paused true -> unset")));
+}
+
+TEST(PlanTest, ReportsAnExistingQueueWithoutCopiesAndLeavesIt) {
+  const ClusterState file =
+      Parsed("groups: {q: {cairn.queue.topics: t, errors.deadletterqueue.topic.name: dead}}");
+  EXPECT_THAT(LinesOf(MakePlan(file, file, {.deletes = true})),
+              ElementsAre(HasSubstr("group q writes dead letters without their jobs")));
+
+  ClusterState copying = file;
+  copying.groups->at("q")["errors.deadletterqueue.copy.record.enable"] = "true";
+  EXPECT_THAT(LinesOf(MakePlan(copying, file, {.deletes = true})), IsEmpty());
+}
+
 TEST(PlanTest, NeitherSetsNorUnsetsAnInheritedValue) {
   ClusterState current;
   current.topics.emplace()["a"] = StateOf({.name = "a", .settings = {.retention_ms = 5}});

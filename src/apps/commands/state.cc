@@ -118,6 +118,7 @@ absl::StatusOr<state::PlanOptions> OptionsForApply(const std::shared_ptr<Client>
                                                    WritableLogs& logs) {
   state::PlanOptions options{.deletes = flags.deletes,
                              .deletes_topics = flags.deletes_topics,
+                             .keeps_pauses = true,
                              .caller = flags.client.user};
   Admin admin(client);
   CAIRN_ASSIGN_OR_RETURN(const auto topics, admin.ListTopics());

@@ -6,6 +6,7 @@
 #include "base/escaped_name.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "cluster/plan/share_settings.h"
 #include "kafka_rpc/refusals.h"
 #include "operations/catalog.h"
 
@@ -23,6 +24,8 @@ absl::StatusOr<cluster::ConfigureGroup> PlanGroupEdits(const operations::Context
   };
   cluster::ConfigureGroup command{.group = base::EscapeName(group.name)};
   for (const cluster::GroupSetting& setting : cluster::kGroupSettings) {
+    // A tool that applies a configuration does not know of an operator's pause.
+    if (setting.name == cluster::kQueuePaused.name) continue;
     if (group.resets_others) command.settings[std::string(setting.name)].reset();
   }
   for (const ConfigEdit& edit : group.edits) {
