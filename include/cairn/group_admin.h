@@ -115,10 +115,22 @@ struct FailedJob {
   std::string reason = {};
 };
 
+// A job that a redrive could not return. Its letter remains for a later redrive.
+struct SkippedJob {
+  FailedJob job = {};
+  std::string cause = {};
+};
+
 struct RedriveResult {
+  static constexpr size_t kMaxSkippedJobs = 10'000;
+
   uint64_t jobs = 0;
-  // Matching letters without a copy of their job, or whose topic is compacted or not of the queue.
+  // Matching letters without a copy of their job, or whose topic is compacted, is not of the queue,
+  // or rejects the job.
   uint64_t skipped = 0;
+  uint64_t rejected = 0;  // those of the last kind
+  // The first kMaxSkippedJobs. Nodes before 0.7 name none.
+  std::vector<SkippedJob> skipped_jobs = {};
 };
 
 // As Admin: each call blocks up to the client's timeout_ms; thread-safe. Errors of all: UNAVAILABLE
@@ -152,7 +164,8 @@ class CAIRN_EXPORT GroupAdmin {
   // Finishes all jobs, and returns their number.
   absl::StatusOr<uint64_t> PurgeQueue(const std::string& group);
   // Appends failed jobs to their topics again, where all readers see them. The timeout applies to
-  // each step. After an error, call it again: that may repeat the jobs of one step, but loses none.
+  // each step. After an error, call it again: that loses no job, and repeats those of one step only
+  // after a failover or a crash.
   absl::StatusOr<RedriveResult> Redrive(const QueueRedrive& redrive,
                                         const std::function<void(const FailedJob&)>& on_job = {});
 

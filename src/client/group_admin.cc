@@ -193,16 +193,24 @@ absl::StatusOr<RedriveResult> GroupAdmin::Redrive(
   if (redrive.offset) request.set_offset(*redrive.offset);
   request.set_reason(redrive.reason);
   request.set_since_ms(redrive.since_ms);
+  const auto read_job = [](const v1::RedriveResponse::FailedJob& job) {
+    return FailedJob{{job.topic(), job.partition(), job.offset()}, job.failed_ms(), job.reason()};
+  };
+
   RedriveResult result;
   while (result.jobs < redrive.max_jobs) {
     request.set_max_jobs(redrive.max_jobs - result.jobs);
     CAIRN_ASSIGN_OR_RETURN(
         const auto step, client::AskAnyNode(client_->impl(), &v1::Queues::Stub::Redrive, request));
     result.skipped += step.skipped();
+    for (const auto& skipped : step.skipped_jobs()) {
+      if (skipped.rejected()) ++result.rejected;
+      if (result.skipped_jobs.size() < RedriveResult::kMaxSkippedJobs)
+        result.skipped_jobs.push_back({read_job(skipped.job()), skipped.cause()});
+    }
     for (const auto& job : step.jobs()) {
       ++result.jobs;
-      if (on_job)
-        on_job({{job.topic(), job.partition(), job.offset()}, job.failed_ms(), job.reason()});
+      if (on_job) on_job(read_job(job));
     }
     if (!step.has_cursor()) break;
     *request.mutable_cursor() = step.cursor();

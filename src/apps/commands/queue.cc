@@ -138,6 +138,31 @@ absl::StatusOr<QueueRedrive> ReadRedrive(const QueueFlags& flags) {
   return redrive;
 }
 
+QueueJson JsonOfFailedJob(const FailedJob& job) {
+  return {{"topic", job.position.topic},
+          {"partition", job.position.partition},
+          {"offset", job.position.offset},
+          {"failed_ms", job.failed_ms},
+          {"reason", job.reason}};
+}
+
+// Names them on stderr, and returns them as JSON.
+QueueJson ReportSkippedJobs(const RedriveResult& result) {
+  QueueJson json = QueueJson::array();
+  for (const SkippedJob& skipped : result.skipped_jobs) {
+    const PartitionOffset& at = skipped.job.position;
+    std::cerr << "warning: skipped " << Printable(at.topic) << '/' << at.partition << " offset "
+              << at.offset << ": " << OneLine(skipped.cause) << '\n';
+    json.emplace_back(JsonOfFailedJob(skipped.job))["cause"] = skipped.cause;
+  }
+  if (result.skipped > result.skipped_jobs.size()) {
+    std::cerr << "warning: skipped " << JobCountText(result.skipped)
+              << " in all. A job needs a copy in its letter, "
+              << "and a topic of this queue that accepts it and is not compacted\n";
+  }
+  return json;
+}
+
 absl::Status RedriveQueue(GroupAdmin& admin, const QueueFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const QueueRedrive redrive, ReadRedrive(flags));
   std::set<std::string> topics;
@@ -148,28 +173,26 @@ absl::Status RedriveQueue(GroupAdmin& admin, const QueueFlags& flags) {
       std::cerr << "note: a redrive appends the jobs to " << at.topic
                 << ", so its other readers see them again\n";
     if (!redrive.dry_run) return;
-    if (flags.json())
-      return listed.push_back({{"topic", at.topic},
-                               {"partition", at.partition},
-                               {"offset", at.offset},
-                               {"failed_ms", job.failed_ms},
-                               {"reason", job.reason}});
+    if (flags.json()) return listed.push_back(JsonOfFailedJob(job));
     std::cout << at.topic << '/' << at.partition << " offset " << at.offset << "  "
               << Rfc3339(job.failed_ms) << "  " << OneLine(job.reason) << '\n';
   });
   if (!result.ok() && !topics.empty() && !redrive.dry_run)
     std::cerr << "some jobs are redriven; run the command again for the others\n";
   CAIRN_RETURN_IF_ERROR(result.status());
-  if (result->skipped > 0)
-    std::cerr << "warning: skipped " << JobCountText(result->skipped)
-              << " whose letter has no copy, or whose topic is compacted or not of this queue\n";
+
   QueueJson json = {{"group", flags.group},
                     {"dry_run", redrive.dry_run},
                     {"redriven", result->jobs},
-                    {"skipped", result->skipped}};
+                    {"skipped", result->skipped},
+                    {"skipped_jobs", ReportSkippedJobs(*result)}};
   if (redrive.dry_run) json["jobs"] = std::move(listed);
-  return flags.Print(
-      json, (redrive.dry_run ? "would redrive " : "redrove ") + JobCountText(result->jobs));
+  CAIRN_RETURN_IF_ERROR(flags.Print(
+      json, (redrive.dry_run ? "would redrive " : "redrove ") + JobCountText(result->jobs)));
+  if (result->rejected == 0) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      base::StrCat("the topics rejected ", JobCountText(result->rejected),
+                   "; a later redrive tries the same letters again"));
 }
 
 absl::Status DeleteQueue(GroupAdmin& admin, const QueueFlags& flags) {

@@ -51,26 +51,34 @@ export const deleteQueue = (group, onDone) => confirmByName(group, {
 
 /** Returns the counts and the first jobs. The cursor remains if a dry run has stopped early. */
 async function redrive(request) {
-  const result = { count: 0, skipped: 0, first: [], cursor: {} };
+  const result = { count: 0, skipped: 0, first: [], firstSkipped: undefined, cursor: {} };
   for (let steps = 0; result.cursor !== undefined && !(request.dryRun && steps === kPreviewSteps); steps++) {
-    const { jobs, skipped, cursor } = await call("cairn.v1.Queues/Redrive", { ...request, cursor: result.cursor });
+    const { jobs, skipped, skippedJobs, cursor } = await call("cairn.v1.Queues/Redrive", { ...request, cursor: result.cursor });
+    result.firstSkipped ??= skippedJobs?.[0];
     Object.assign(result, { count: result.count + jobs.length, skipped: result.skipped + Number(skipped), first: [...result.first, ...jobs].slice(0, kPreviewed), cursor });
   }
   return result;
 }
 
-const skippedText = (skipped) => (skipped > 0 ? ` ${plural(skipped, "letter")} cannot be redriven.` : "");
+function skippedText({ skipped, firstSkipped }) {
+  if (skipped === 0) return "";
+  const text = ` ${plural(skipped, "letter")} cannot be redriven.`;
+  if (firstSkipped === undefined) return text;
+  const { job, cause } = firstSkipped;
+  return `${text} The first is of ${job.topic}/${job.partition} offset ${job.offset}: ${cause}.`;
+}
 
 const redriveQueue = (group, onDone) => openDialog({
   title: `Redrive ${group}`, text: "This appends the failed jobs to their topics, so other readers of these see them again.", verb: "Redrive", onDone,
   fields: [{ label: "Reason contains", input: input("reason", { placeholder: "Anything" }) }],
   command: ({ reason }) => `cairn queue redrive ${quoted(group)}${reason === "" ? "" : ` --reason ${quoted(reason)}`}`,
   preview: async ({ reason }) => {
-    const { count, skipped, first, cursor } = await redrive({ group, reason, dryRun: true });
-    return [`${cursor === undefined ? "" : "At least "}${plural(count, "job")} selected.${skippedText(skipped)}`,
+    const result = await redrive({ group, reason, dryRun: true });
+    const { count, first, cursor } = result;
+    return [`${cursor === undefined ? "" : "At least "}${plural(count, "job")} selected.${skippedText(result)}`,
       ...first.map((job) => `${job.topic}/${job.partition} offset ${job.offset}: ${job.reason}`)].join("\n");
   },
-  apply: ({ reason }) => redrive({ group, reason }).then(({ count, skipped }) => `Redrove ${plural(count, "job")}.${skippedText(skipped)}`),
+  apply: ({ reason }) => redrive({ group, reason }).then((result) => `Redrove ${plural(result.count, "job")}.${skippedText(result)}`),
 });
 
 /** The buttons on the page of a queue, with the permission that each needs. @param {string} group @param {boolean} paused @param {() => void} onDone */

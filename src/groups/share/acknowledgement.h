@@ -22,6 +22,8 @@ inline constexpr int64_t kMaxShareHolders = 10'000;     // a worker counts once 
 inline constexpr size_t kMaxScheduleBytes = 7'200'000;  // of scheduled jobs and partitions together
 inline constexpr size_t kMaxAllErrorBytes = 384 << 10;  // of the jobs that wait for their letters
 inline constexpr size_t kMaxJobErrorBytes = 512;
+// Errors that exceed kMaxAllErrorBytes together are shortened, down to this length.
+inline constexpr size_t kMinJobErrorBytes = 16;
 
 // How far ahead a job may be due.
 inline constexpr int64_t kMaxScheduleMs = int64_t{30} * 24 * 3600 * 1000;
@@ -124,6 +126,9 @@ struct ReadNote {
   int64_t delay_ms = 0;
   kafka::Tagged<std::vector<int64_t>> due_ms = {};  // the Unix time of each offset
   kafka::Tagged<LongestWait> longest = {};
+  // Of an empty note: this many jobs were delivered with an unreadable time, the last at `first`.
+  // A repeated note is counted again.
+  kafka::Tagged<int64_t> unreadable_times = {};
 
   static void Fields(auto& self, auto& v) {
     v("partition", self.partition);
@@ -134,6 +139,7 @@ struct ReadNote {
     v("delay_ms", self.delay_ms);
     v("due_ms", self.due_ms, kafka::FieldRule().Tag(0));
     v("longest", self.longest, kafka::FieldRule().Tag(1));
+    v("unreadable_times", self.unreadable_times, kafka::FieldRule().Tag(2));
   }
 };
 

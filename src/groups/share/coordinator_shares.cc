@@ -75,7 +75,9 @@ void Coordinator::OpenShareGroup(const std::string& group, const base::PoolUser&
   InstallShareGroup(empty)->user = user;
   // A write that fails ends the coordinator.
   WriteMembers(group, growth, empty.Records(), [](ErrorCode /*error*/) {});
-  task(FindShareGroup(group), ErrorCode::kNone);
+  ShareGroup* const created = FindShareGroup(group);
+  created->NoteCreated();
+  task(created, ErrorCode::kNone);
 }
 
 }  // namespace cairn::groups

@@ -9,10 +9,12 @@
 #include "base/json_bytes.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/batch_rules.h"
 #include "broker/topic_config_table.h"
 #include "cluster/node/node.h"
 #include "cluster/plan/share_settings.h"
 #include "groups/share/job_reader.h"
+#include "log/compression.h"
 
 namespace cairn::groups {
 namespace {
@@ -28,7 +30,7 @@ std::string_view FailureText(JobFailure failure) {
 // Belongs to the reader's executor.
 class LetterWriter : public std::enable_shared_from_this<LetterWriter> {
  public:
-  using Done = absl::AnyInvocable<void(absl::StatusOr<int64_t>)>;
+  using Done = absl::AnyInvocable<void(absl::StatusOr<WrittenLetters>)>;
 
   LetterWriter(DeadLetters letters, Done done)
       : letters_(std::move(letters)), done_(std::move(done)) {}
@@ -39,10 +41,10 @@ class LetterWriter : public std::enable_shared_from_this<LetterWriter> {
     CAIRN_RETURN_IF_ERROR(CheckTakesDeadLetters(topic));
     const auto number = static_cast<size_t>(letters_.source.partition) % topic->partitions.size();
     target_ = node.OpenPartition(topic->group(number));
-    max_bytes_ = static_cast<size_t>(
-        std::min(topic->settings.max_record_bytes, topic->settings.max_batch_bytes));
+    limits_ = JobLimitsOf(*topic);
     CAIRN_ASSIGN_OR_RETURN(
-        auto log, OpenSharePartition(node, letters_.source, broker::Isolation::kCommitted));
+        auto log,
+        OpenSharePartition(node, letters_.source, broker::Isolation::kCommitted, ReadsFor::kNode));
     reader_ = std::make_shared<JobReader>(std::move(log), node.response_memory(), executor,
                                           JobReader::Options());
     const cluster::Topic* const source = view->metadata.FindTopic(letters_.source.topic);
@@ -74,38 +76,51 @@ class LetterWriter : public std::enable_shared_from_this<LetterWriter> {
   // Returns false if the batch is full.
   absl::StatusOr<bool> Add(const JobRange& range, const JobReader::Found& found) {
     if (found.kind == JobReader::Found::Kind::kNoRecords && !is_compacted_) return true;
-    const std::array numbers = {base::StrCat(letters_.source.partition), base::StrCat(next_),
-                                base::StrCat(range.deliveries)};
-    log::RecordView letter{.headers = {{letter_header::kTopic, letters_.source.topic},
-                                       {letter_header::kPartition, numbers[0]},
-                                       {letter_header::kOffset, numbers[1]},
-                                       {letter_header::kGroup, letters_.group},
-                                       {letter_header::kDeliveries, numbers[2]},
-                                       {letter_header::kMessage, FailureText(range.failure)}}};
-    if (range.error != nullptr) letter.headers.push_back({letter_header::kReason, *range.error});
-    if (letters_.copies && found.batch != nullptr) {
-      CAIRN_ASSIGN_OR_RETURN(log::RecordView copy, found.batch->Parse(found.index));
-      copy.headers.insert(copy.headers.end(), letter.headers.begin(), letter.headers.end());
-      if (LetterBytes(copy) <= max_bytes_ &&
-          copy.headers.size() <= log::BatchLimits().max_headers_per_record) {
-        letter = std::move(copy);
-      }
+    log::RecordView letter;
+    const bool copies = letters_.copies && found.batch != nullptr;
+    if (copies) {
+      CAIRN_ASSIGN_OR_RETURN(letter, found.batch->Parse(found.index));
     }
+
+    const std::array numbers = {base::StrCat(letters_.source.partition), base::StrCat(next_),
+                                base::StrCat(range.deliveries), base::StrCat(letter.timestamp_ms)};
+    letter.headers.push_back({letter_header::kTopic, letters_.source.topic});
+    letter.headers.push_back({letter_header::kPartition, numbers[0]});
+    letter.headers.push_back({letter_header::kOffset, numbers[1]});
+    letter.headers.push_back({letter_header::kGroup, letters_.group});
+    letter.headers.push_back({letter_header::kDeliveries, numbers[2]});
+    letter.headers.push_back({letter_header::kMessage, FailureText(range.failure)});
+    if (range.error != nullptr) letter.headers.push_back({letter_header::kReason, *range.error});
+    if (copies) letter.headers.push_back({letter_header::kTimestamp, numbers[3]});
+    if (found.batch == nullptr) letter.headers.push_back({letter_header::kGone, "true"});
     letter.timestamp_ms = now_ms_;
-    const size_t bytes = batch_.size_bytes() + LetterBytes(letter);
-    if (!batch_.empty() && bytes > std::min(max_bytes_, kLetterBatchBytes)) return false;
+
+    const bool surely_fits = letter.headers.size() <= limits_.max_headers_per_record &&
+                             batch_.size_bytes() + LetterBytes(letter) <=
+                                 std::min<uint64_t>({limits_.max_record_bytes,
+                                                     limits_.max_batch_bytes, kLetterBatchBytes});
+    if (!surely_fits && !batch_.empty()) return false;
     batch_.Add(letter);
-    return true;
+    if (surely_fits) return true;
+
+    // A doubtful letter is written alone, so that it cannot hold up others.
+    doubtful_ = next_;
+    ++next_;
+    return false;
   }
 
   void Append() {
-    if (batch_.empty()) return done_(next_);
-    log::Batch batch = batch_.Take();
-    batch.is_copy = true;  // a job may have failed because it matches no schema
-    target_->Produce(std::move(batch), std::nullopt,
+    if (batch_.empty()) return done_(WrittenLetters{.end = next_});
+    absl::StatusOr<log::Batch> batch = TakeJobBatch(batch_, limits_);
+    if (!batch.ok() && doubtful_)
+      return done_(WrittenLetters{.end = *doubtful_, .oversize = batch.status()});
+    if (!batch.ok()) return done_(batch.status());
+
+    batch->is_copy = true;  // a job may have failed because it matches no schema
+    target_->Produce(*std::move(batch), std::nullopt,
                      [end = next_, then = std::move(done_)](
                          const absl::StatusOr<broker::ProduceResult>& result) mutable {
-                       result.ok() ? then(end) : then(result.status());
+                       result.ok() ? then(WrittenLetters{.end = end}) : then(result.status());
                      });
   }
 
@@ -113,11 +128,12 @@ class LetterWriter : public std::enable_shared_from_this<LetterWriter> {
   Done done_;
   std::shared_ptr<broker::Partition> target_;
   std::shared_ptr<JobReader> reader_;
-  size_t max_bytes_ = 0;  // of a letter
+  log::BatchLimits limits_;  // of the dead-letter topic
   bool is_compacted_ = false;
   int64_t now_ms_ = 0;
   log::BatchBuilder batch_;
-  int64_t next_ = 0;  // the failed offsets below it are in the batch
+  std::optional<int64_t> doubtful_;  // the batch has only the letter of this offset
+  int64_t next_ = 0;                 // the failed offsets below it are in the batch
 };
 
 }  // namespace
@@ -142,6 +158,22 @@ size_t LetterBytes(const log::RecordView& letter) {
   return bytes;
 }
 
+log::BatchLimits JobLimitsOf(const cluster::Topic& topic) {
+  return broker::BatchRulesOf(topic.settings).kafka_limits;
+}
+
+absl::StatusOr<log::Batch> TakeJobBatch(log::BatchBuilder& jobs, const log::BatchLimits& limits) {
+  log::Batch batch = jobs.Take();
+  batch.from_kafka = true;
+  if (batch.records.size() > limits.max_batch_bytes) {
+    CAIRN_ASSIGN_OR_RETURN(batch.records, log::Compress(log::Codec::kZstd, batch.records));
+    batch.codec = log::Codec::kZstd;
+    batch.records_crc.reset();
+  }
+  CAIRN_RETURN_IF_ERROR(log::ValidateBatch(batch, limits));
+  return batch;
+}
+
 std::optional<OpenedLetter> OpenLetter(log::RecordView record) {
   // The job's own headers may have the same names.
   const auto last =
@@ -163,13 +195,17 @@ std::optional<OpenedLetter> OpenLetter(log::RecordView record) {
     return std::nullopt;
   if (const std::string error = text(letter_header::kReason); !error.empty())
     letter.reason += ": " + error;
+  letter.is_gone = !text(letter_header::kGone).empty();
+  // Letters of 0.6 have no timestamp.
+  letter.has_copy = !text(letter_header::kTimestamp).empty() || record.key || record.value ||
+                    first != record.headers.begin();
   record.headers.erase(first, record.headers.end());
   letter.job = std::move(record);
   return letter;
 }
 
 void WriteDeadLetters(cluster::Node& node, env::Executor& reader, DeadLetters letters,
-                      absl::AnyInvocable<void(absl::StatusOr<int64_t> end)> done) {
+                      absl::AnyInvocable<void(absl::StatusOr<WrittenLetters>)> done) {
   const auto writer = std::make_shared<LetterWriter>(std::move(letters), std::move(done));
   reader.Post([writer, status = writer->Prepare(node, reader)] { writer->Continue(status); });
 }

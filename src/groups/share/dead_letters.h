@@ -20,7 +20,7 @@ struct Topic;
 
 namespace cairn::groups {
 
-// The headers that a letter has after those of its job. The last one is optional.
+// The headers that a letter has after those of its job. The last three are optional.
 namespace letter_header {
 inline constexpr std::string_view kTopic = "__dlq.errors.topic";
 inline constexpr std::string_view kPartition = "__dlq.errors.partition";
@@ -29,6 +29,9 @@ inline constexpr std::string_view kGroup = "__dlq.errors.group";
 inline constexpr std::string_view kDeliveries = "__dlq.errors.delivery.count";
 inline constexpr std::string_view kMessage = "__dlq.errors.message";
 inline constexpr std::string_view kReason = "__dlq.errors.reason";
+inline constexpr std::string_view kTimestamp = "__dlq.errors.timestamp";  // of a job that is copied
+inline constexpr std::string_view kGone =
+    "__dlq.errors.gone";  // the job's record no longer existed
 }  // namespace letter_header
 
 struct DeadLetters {
@@ -36,7 +39,22 @@ struct DeadLetters {
   SharePartition source;
   std::vector<JobRange> failed;  // ascending, and not empty
   std::string topic;
-  bool copies = false;  // the key, the value and the headers
+  bool copies = false;  // the key, the value, the headers and the timestamp
+};
+
+struct WrittenLetters {
+  int64_t end = 0;  // the failed offsets below it have committed letters
+  // Why the letter of the offset `end` exceeds the limits of the topic; OK if it does not.
+  absl::Status oversize = {};
+};
+
+// The settings that decide whether a job's letter can be written.
+struct LetterRules {
+  bool copies = false;
+  uint64_t max_record_bytes = 0;
+  uint64_t max_batch_bytes = 0;
+
+  friend bool operator==(const LetterRules&, const LetterRules&) = default;
 };
 
 // What a letter claims. Any producer may have written it.
@@ -47,21 +65,27 @@ struct OpenedLetter {
   uint64_t offset = 0;
   std::string reason;
   log::RecordView job = {};  // with the letter's timestamp
-
-  bool has_copy() const { return job.key || job.value || !job.headers.empty(); }
+  bool has_copy = false;
+  bool is_gone = false;
 };
 // Nullopt for another record.
 std::optional<OpenedLetter> OpenLetter(log::RecordView record);
 // An upper bound for its size in a batch.
 size_t LetterBytes(const log::RecordView& letter);
 
+// The limits for jobs and letters. They are those for Kafka clients, which may have sent the job.
+log::BatchLimits JobLimitsOf(const cluster::Topic& topic);
+// Empties `jobs` into a batch, which is compressed if it would be too large otherwise. Errors: as
+// log::ValidateBatch, if it exceeds `limits`.
+absl::StatusOr<log::Batch> TakeJobBatch(log::BatchBuilder& jobs, const log::BatchLimits& limits);
+
 // `topic` may be null. Errors: FAILED_PRECONDITION with the reason.
 absl::Status CheckTakesDeadLetters(const cluster::Topic* topic);
 
-// Reads on `reader`, and appends one batch. `done` runs on any thread, with the offset below which
-// all of `letters.failed` have committed letters. Markers and aborted records get none. Errors:
-// FAILED_PRECONDITION if the topic cannot take dead letters; those of reads and appends.
+// Reads on `reader`, and appends one batch. `done` runs on any thread. Markers and aborted records
+// get none. Errors: FAILED_PRECONDITION if the topic cannot take dead letters; those of reads and
+// appends.
 void WriteDeadLetters(cluster::Node& node, env::Executor& reader, DeadLetters letters,
-                      absl::AnyInvocable<void(absl::StatusOr<int64_t> end)> done);
+                      absl::AnyInvocable<void(absl::StatusOr<WrittenLetters>)> done);
 
 }  // namespace cairn::groups

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "base/debug_check.h"
+#include "base/json_bytes.h"
 #include "cluster/plan/share_settings.h"
 
 namespace cairn::groups {
@@ -203,14 +204,14 @@ kafka::ErrorCode DeliveryState::Acknowledge(const Context& context, const std::s
       return kafka::ErrorCode::kInvalidRecordState;
     }
   }
-  const size_t max_error_bytes = error_bytes_ + context.error_room;
   for (const AckRange& ack : acks) {
     Change({ack.first, ack.end}, [&](JobRange& range) {
       if (!HoldsJobs(worker, ack, range)) return false;
       ApplyAck(context, ack, range);
       if (ack.error && range.state == JobState::kFailed && range.size() == 1 &&
-          error_bytes_ + kErrorFramingBytes + ack.error->size() <= max_error_bytes) {
-        range.error = std::make_shared<const std::string>(*ack.error);
+          context.max_error_bytes > 0) {
+        range.error =
+            std::make_shared<const std::string>(base::CutText(*ack.error, context.max_error_bytes));
       }
       return ack.type != AckType::kRenew;
     });
@@ -325,6 +326,31 @@ std::vector<JobRange> DeliveryState::Failed(int64_t max_records) const {
     max_records -= range.size();
   }
   return failed;
+}
+
+size_t DeliveryState::ErrorBytesIfCut(size_t max_bytes) const {
+  size_t bytes = 0;
+  for (const int64_t first : failed_) {
+    const JobRange& range = ranges_.at(first);
+    if (range.error != nullptr)
+      bytes += kErrorFramingBytes + std::min(range.error->size(), max_bytes);
+  }
+  return bytes;
+}
+
+void DeliveryState::ShortenErrors(size_t max_bytes, size_t& room) {
+  for (const JobRange& failed : Failed(INT64_MAX)) {
+    if (failed.error == nullptr) continue;
+    const std::string_view cut = base::CutText(*failed.error, max_bytes);
+    const bool fits = kErrorFramingBytes + cut.size() <= room;
+    if (fits) room -= kErrorFramingBytes + cut.size();
+    if (fits && cut.size() == failed.error->size()) continue;
+
+    Change({failed.first, failed.end}, [&](JobRange& range) {
+      range.error = fits ? std::make_shared<const std::string>(cut) : nullptr;
+      return true;
+    });
+  }
 }
 
 int64_t DeliveryState::FinishFailed(OffsetSpan span) {

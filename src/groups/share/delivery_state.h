@@ -83,9 +83,9 @@ class DeliveryState {
     const DeliveryRules& rules;
     int64_t now_ms;
     JobOutcomes& outcomes;
-    int64_t wall_ms = 0;        // for the schedule
-    int64_t schedule_room = 0;  // how many jobs it may gain
-    size_t error_room = 0;      // in bytes
+    int64_t wall_ms = 0;         // for the schedule
+    int64_t schedule_room = 0;   // how many jobs it may gain
+    size_t max_error_bytes = 0;  // of a job that fails now; 0: it keeps no error
   };
   // One fetch, which may take from several partitions.
   struct Fetch {
@@ -147,6 +147,11 @@ class DeliveryState {
   void RestartLocks(const Context& context);
   // Finishes the waiting offsets below `log_start`, and returns their number.
   int64_t Trim(int64_t log_start);
+  // Cuts the errors of failed jobs to `max_bytes` each, and takes their stored size from `room`.
+  // One that does not fit even then is dropped.
+  void ShortenErrors(size_t max_bytes, size_t& room);
+  // The stored size of the errors, if they were cut like that.
+  size_t ErrorBytesIfCut(size_t max_bytes) const;
   // Returns their number.
   int64_t FinishFailed(OffsetSpan span);
   // Finishes the offsets in any state. The undelivered ones between them are scheduled as due.

@@ -5,9 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "base/crc32c.h"
-#include "base/strings.h"
+#include "groups/share/delivery_time.h"
 #include "kafka/record_batch.h"
 #include "log/portable_frames.h"
 
@@ -21,17 +20,18 @@ constexpr size_t kSharedBatchBytes = 4096;
 // kafka::kMaxElements.
 constexpr int64_t kMaxLookAhead = 10'000;
 
-// Its due time is 0 for a record without a valid one.
-LongestWait WaitOf(const OpenedBatch& batch, size_t index) {
-  if (!batch.may_have_delays) return {};
-  int64_t time_ms = 0;
+// The due time is 0 for a record without one. Nullopt: its header is unreadable.
+std::optional<LongestWait> WaitOf(const OpenedBatch& batch, size_t index) {
+  if (!batch.may_have_delays) return LongestWait();
+  std::optional<int64_t> time_ms = 0;
   const log::RecordView record = batch.Parse(index).value_or(log::RecordView());
   for (const log::HeaderView& header : record.headers) {
     if (header.name != kDeliverAtHeader) continue;
-    if (!absl::SimpleAtoi(base::AbslView(header.value.value_or("")), &time_ms) || time_ms < 0)
-      time_ms = 0;
+    time_ms = header.value ? ParseDeliveryTime(*header.value) : 0;
   }
-  return {.age_ms = record.timestamp_ms < 0 ? 0 : time_ms - record.timestamp_ms, .due_ms = time_ms};
+  if (!time_ms) return std::nullopt;
+  return LongestWait{.age_ms = record.timestamp_ms < 0 ? 0 : *time_ms - record.timestamp_ms,
+                     .due_ms = *time_ms};
 }
 
 // An uncompressed batch with some records of `whole`, as compaction would leave them.
@@ -78,6 +78,7 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
     }
     if (timer_ && !is_late_) executor().Cancel(*timer_);
     EndBatch();
+    for (const auto& [partition, note] : unreadable_times_) result_.notes.push_back(note);
     std::erase_if(result_.partitions, [](const auto& one) {
       return one.second.status.ok() && one.second.acquired.empty();
     });
@@ -123,7 +124,7 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
       }
       // Only after a job that was not due, because the schedule may know these already.
       if (!found.ok() || found->kind != Kind::kRecord || has_next || !has_postponed_) return;
-      const LongestWait wait = WaitOf(*found->batch, found->index);
+      const LongestWait wait = WaitOf(*found->batch, found->index).value_or(LongestWait());
       if (!MaySchedule(wait)) return;
       Postpone(wait, kNoTicket, grant);
     }
@@ -178,7 +179,8 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
   }
 
   void TakeRecord(size_t index, ShareGrant& grant, std::vector<ShareGrant>& acquired) {
-    const LongestWait wait = WaitOf(*batch_, index);
+    const std::optional<LongestWait> readable_wait = WaitOf(*batch_, index);
+    const LongestWait wait = readable_wait.value_or(LongestWait());
     if (MaySchedule(wait)) return Postpone(wait, wanted_.ticket, grant);
     if (wait.due_ms > wanted_.wall_ms) {
       return Skip(ReadNote::Type::kNotDue, grant.first + 1, grant, wait.due_ms - wanted_.wall_ms);
@@ -191,11 +193,20 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
     taken_.push_back(bytes);
     taken_bytes_ += bytes.size();
     ++result_.records;
+    if (!readable_wait && grant.deliveries == 1) CountUnreadableTime(grant);
     if (acquired.empty() || acquired.back().end != grant.first ||
         acquired.back().deliveries != grant.deliveries) {
       acquired.push_back(grant);
     }
     acquired.back().end = ++grant.first;
+  }
+
+  void CountUnreadableTime(const ShareGrant& grant) {
+    ReadNote& note = unreadable_times_[grant.partition];
+    note.partition = grant.partition;
+    note.first = grant.first;
+    note.end = grant.first;
+    note.unreadable_times.emplace(note.unreadable_times.value_or(0) + 1);
   }
 
   bool Fits(size_t body_bytes) const {
@@ -233,6 +244,7 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
   bool is_late_ = false;
   bool has_postponed_ = false;
   int64_t looked_ahead_ = 0;
+  std::map<int32_t, ReadNote> unreadable_times_;  // by partition
 
   // The batch whose records are being taken.
   std::shared_ptr<const OpenedBatch> batch_;

@@ -40,15 +40,17 @@ int64_t LogStartIn(const absl::Status& error) {
 
 absl::StatusOr<std::shared_ptr<broker::Partition>> OpenSharePartition(const cluster::Node& node,
                                                                       const SharePartition& id,
-                                                                      broker::Isolation isolation) {
+                                                                      broker::Isolation isolation,
+                                                                      ReadsFor reader) {
   const auto has_id = [&] {
     const auto view = node.metadata();
     const cluster::Topic* const topic = view->metadata.FindTopic(id.topic);
     return topic != nullptr && topic->id == id.topic_id;
   };
   const bool had_id = has_id();
-  auto log = node.FindPartition(id.topic, PartitionId(id.partition), cluster::ReadsFrom::kLeader,
-                                isolation);
+  const auto from = reader == ReadsFor::kWorkers ? cluster::ReadsFrom::kLeader
+                                                 : cluster::ReadsFrom::kLeaderForNode;
+  auto log = node.FindPartition(id.topic, PartitionId(id.partition), from, isolation);
   if (!log.ok() || (had_id && has_id())) return log;
   return base::MakeError(absl::StatusCode::kNotFound,
                          base::StrCat("topic ", id.topic, " was deleted"),

@@ -28,10 +28,14 @@ class Node;
 
 namespace cairn::groups {
 
+// Only the records that workers get count as consumed.
+enum class ReadsFor : uint8_t { kWorkers, kNode };
+
 // Errors: NOT_FOUND, also if the topic has another id.
 absl::StatusOr<std::shared_ptr<broker::Partition>> OpenSharePartition(const cluster::Node& node,
                                                                       const SharePartition& id,
-                                                                      broker::Isolation isolation);
+                                                                      broker::Isolation isolation,
+                                                                      ReadsFor reader);
 
 // A batch, with the place of each record in its uncompressed bytes.
 struct OpenedBatch {
@@ -48,7 +52,7 @@ struct OpenedBatch {
   absl::StatusOr<log::RecordView> Parse(size_t index) const;
 };
 
-// Its value is a Unix time in milliseconds, as decimal text.
+// ParseDeliveryTime reads its value.
 inline constexpr std::string_view kDeliverAtHeader = "cairn-deliver-at";
 
 class JobReader : public std::enable_shared_from_this<JobReader> {

@@ -39,7 +39,8 @@ class OldestJobSearch : public std::enable_shared_from_this<OldestJobSearch> {
       // A delivered record may belong to an open transaction.
       auto log = OpenSharePartition(
           node_, {one.topic, one.topic_id, one.partition},
-          one.unfinished > 0 ? broker::Isolation::kUncommitted : broker::Isolation::kCommitted);
+          one.unfinished > 0 ? broker::Isolation::kUncommitted : broker::Isolation::kCommitted,
+          ReadsFor::kNode);
       if (!log.ok()) continue;
       ++reads_;
       Read(next_, std::make_shared<JobReader>(*std::move(log), node_.response_memory(), executor_,

@@ -74,7 +74,7 @@ struct QueueReport {
   std::vector<QueuePartition> partitions;  // of existing topics, sorted
   std::string dead_letter_error;           // why failed records wait; "": they do not
   kafka::Tagged<bool> paused = {};
-  kafka::Tagged<std::string> warning = {};  // about delayed jobs
+  kafka::Tagged<std::string> warning = {};  // about delayed jobs, or letters without copies
   // Only on the coordinator's node.
   JobOutcomes outcomes = {};
 

@@ -211,6 +211,7 @@ void ShareAgent::OnExchanged(const Flight& flight,
   for (size_t i = 0; i < flight.steps.size(); ++i) {
     Request& request = requests_.at(flight.steps[i].request);
     const ShareExchangeAnswer::Step& result = answer->steps[i];
+    if (answer->created) request.result.created = true;
     if (answer->lock_ms > 0) request.result.lock_ms = answer->lock_ms;
     if (std::exchange(request.acknowledges, false)) request.result.ack_errors = result.ack_errors;
     if (result.held_back) request.paused_until_ns = now_ns() + kHeldBackNs;

@@ -66,6 +66,7 @@ struct ShareResult {
   std::map<int32_t, Partition> partitions;   // by index; those with records or an error
   base::MemoryPool::Share memory;            // to be kept until the records are sent
   bool may_have_more = false;  // the wait has ended before it was clear that there is no job
+  bool created = false;        // the request has created the group
 };
 using ShareDone = absl::AnyInvocable<void(ShareResult result)>;
 

@@ -70,12 +70,14 @@ struct ShareExchangeAnswer {
   // Both in the order of the call.
   std::vector<Step> steps = {};
   std::vector<Partition> partitions = {};
+  kafka::Tagged<bool> created = {};  // the call has created the group
 
   static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("lock_ms", self.lock_ms);
     v("steps", self.steps);
     v("partitions", self.partitions);
+    v("created", self.created, kafka::FieldRule().Tag(0));
   }
 };
 
@@ -156,13 +158,18 @@ struct ShareWatchCall {
 
 struct QueueControlAnswer {
   ErrorCode error = ErrorCode::kNone;
-  std::string redriven = {};  // of kReadRedriven, as base::SpansText
+  std::string redriven = {};             // of kReadRedriven, as base::SpansText
+  kafka::Tagged<bool> lacks_claim = {};  // another redrive has its turn, so nothing was done
 
   static void Fields(auto& self, auto& v) {
     v("error", self.error);
     v("redriven", self.redriven);
+    v("lacks_claim", self.lacks_claim, kafka::FieldRule().Tag(0));
   }
 };
+
+// The letters that one step of a redrive selects.
+inline constexpr size_t kMaxRedrivenJobs = 1'000;
 
 // An operator's action, which may be repeated. Requires feature::kManagedQueues.
 struct QueueControlCall {
@@ -189,12 +196,18 @@ struct QueueControlCall {
   Action action = Action::kCreate;
   base::PoolUser user = {};
   std::vector<Part> parts = {};
+  // Identifies a step of a redrive. kReadRedriven claims the queue's letters for it, and
+  // kMarkRedriven renews that claim, or ends it. An earlier release ignores both.
+  kafka::Tagged<int64_t> claim = {};
+  kafka::Tagged<bool> ends_claim = {};
 
   static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("action", self.action);
     v("user", self.user);
     v("parts", self.parts);
+    v("claim", self.claim, kafka::FieldRule().Tag(0));
+    v("ends_claim", self.ends_claim, kafka::FieldRule().Tag(1));
   }
 };
 

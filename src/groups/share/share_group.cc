@@ -174,6 +174,7 @@ void ShareGroup::AfterWrites(Done done) {
 
 void ShareGroup::Beat(ShareBeat beat, absl::AnyInvocable<void(const ShareBeatAnswer&)> done) {
   Refresh();
+  is_new_ = false;
   int32_t heartbeat_ms = ValueOf(settings_, cluster::kShareHeartbeatInterval);
   bool is_full = false;
   size_t added_bytes = 0;
@@ -245,6 +246,8 @@ void ShareGroup::Exchange(const ShareExchangeCall& call, AnswerDone<ShareExchang
   conditions_.max_scheduled = 0;
   if (schedules) MakeScheduleRoom(not_due);
   ShareExchangeAnswer answer{.lock_ms = conditions_.rules.lock_ms, .steps = queue_.Exchange(call)};
+  if (is_new_ && declared_.empty()) answer.created.emplace(true);
+  is_new_ = false;
   const bool has_changes = Store();
   for (const SharePartition& named : call.partitions) {
     const ShareQueue::Partition* const partition = queue_.Find(named);
@@ -321,6 +324,7 @@ void ShareGroup::Poll(int64_t /*now_ns*/) {
     EndSessionsOfSilentNodes();
     FollowLogStarts();
     StartOwnTopics();
+    ReviewUncopied();
     UpdateWarning();
     if (queue_.HasSessionBusySince(now_ms - kSlowJobMs))
       shares_all_until_ms_ = now_ms + kSharesAllMs;
@@ -385,7 +389,7 @@ GroupRecord ShareGroup::Record(int64_t now_ms) const {
 QueueReport ShareGroup::Report() const {
   QueueReport report{.dead_letter_error = dead_letter_error_, .outcomes = queue_.outcomes()};
   if (conditions_.is_paused) report.paused.emplace(true);
-  if (!warning_.empty()) report.warning.emplace(warning_);
+  if (const std::string warning = AllWarnings(); !warning.empty()) report.warning.emplace(warning);
   const int64_t wall_ms = node().clock().WallMs();
   for (const auto& [key, partition] : queue_.partitions()) {
     const auto topic = dependencies_.topics.Find(key.first);

@@ -51,6 +51,9 @@ class ShareGroup final : public AnyGroup {
 
   ShareGroup(Dependencies dependencies, const ShareTable& stored);
 
+  // The group did not exist before. If its first request is an exchange, the answer says so.
+  void NoteCreated() { is_new_ = true; }
+
   // ---- workers ----
   void Beat(ShareBeat beat, absl::AnyInvocable<void(const ShareBeatAnswer&)> done);
   void Exchange(const ShareExchangeCall& call, AnswerDone<ShareExchangeCall> done);
@@ -143,11 +146,21 @@ class ShareGroup final : public AnyGroup {
   void TrimTopic(std::vector<SharePartition> partitions);
   void SendDeadLetters();
   void SetDeadLetterError(std::string error);
-  void OnDeadLetters(const DeadLetters& letters, const absl::StatusOr<int64_t>& end);
+  void OnDeadLetters(const DeadLetters& letters, const absl::StatusOr<WrittenLetters>& written);
+  // The lowest failed jobs of the partition, without those in uncopied_.
+  std::vector<JobRange> NextLetters(const QueueKey& key) const;
+  // Forgets the uncopied jobs that are finished, or that may get a letter now.
+  void ReviewUncopied();
+  // Why they wait; "" without any.
+  std::string UncopiedError() const;
 
   // ---- share_group_control.cc ----
-  ErrorCode MarkRedriven(const QueueControlCall::Part& part);
+  // Takes, renews or ends the call's claim. Returns false if the call may not proceed.
+  bool UpdateClaim(const QueueControlCall& call);
+  ErrorCode MarkRedriven(const QueueControlCall& call, const QueueControlCall::Part& part);
   std::string DelayWarning() const;
+  // warning_, and the remarks that do not concern the cluster's health.
+  std::string AllWarnings() const;
   void UpdateWarning();
 
   const Dependencies dependencies_;
@@ -171,6 +184,7 @@ class ShareGroup final : public AnyGroup {
   int64_t shares_all_until_ms_ = 0;
   int64_t started_version_ = -1;  // of the catalog, when no own topic was missing
   bool commits_level_ = false;
+  bool is_new_ = false;
   bool is_frozen_ = false;  // the last Look could change nothing
 
   std::set<std::string> starting_topics_;
@@ -178,6 +192,13 @@ class ShareGroup final : public AnyGroup {
 
   bool sends_letters_ = false;
   QueueKey last_letters_;  // partitions take turns
+  // The failed jobs whose letters exceed the limits of the dead-letter topic.
+  std::map<QueueKey, std::set<int64_t>> uncopied_;
+  std::string uncopied_cause_;  // of the last one
+  LetterRules uncopied_under_;
+  int64_t uncopied_until_ms_ = 0;
+  int64_t redrive_claim_ = 0;  // as in QueueControlCall
+  int64_t redrive_claim_until_ms_ = 0;
   std::string dead_letter_error_;
   telemetry::DutyItem letters_duty_;
   std::string warning_;

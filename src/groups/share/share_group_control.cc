@@ -1,6 +1,7 @@
 // The parts of ShareGroup that serve operators: their actions, and warnings.
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "base/escaped_name.h"
 #include "base/strings.h"
 #include "cluster/node/node.h"
@@ -9,10 +10,19 @@
 #include "groups/share/share_group.h"
 
 namespace cairn::groups {
+namespace {
+
+// A step of a redrive takes a few seconds at most. If its node fails, the next one waits this long.
+constexpr int64_t kRedriveClaimMs = 30'000;
+// How long after the last of them unreadable delivery times are reported.
+constexpr int64_t kUnreadableTimesShownMs = int64_t{24} * 3600 * 1000;
+
+}  // namespace
 
 void ShareGroup::Control(const QueueControlCall& call, AnswerDone<QueueControlCall> done) {
   using Action = QueueControlCall::Action;
   Refresh();
+  is_new_ = false;
   if (!MayChange() || !CommitsManagedLevel())
     return done(QueueControlAnswer{ErrorCode::kCoordinatorLoading});
   if (call.action == Action::kApplySettings) {
@@ -28,6 +38,7 @@ void ShareGroup::Control(const QueueControlCall& call, AnswerDone<QueueControlCa
                                                            : ErrorCode::kCoordinatorLoading});
         }));
   }
+  if (!UpdateClaim(call)) return done(QueueControlAnswer{.lacks_claim = true});
   QueueControlAnswer answer;
   for (const QueueControlCall::Part& part : call.parts) {
     const ShareQueue::Partition* const known = queue_.Find(part.id);
@@ -35,7 +46,7 @@ void ShareGroup::Control(const QueueControlCall& call, AnswerDone<QueueControlCa
       queue_.Finish(part.id, part.offsets);
       queue_.NoteOwnCommit(part.id);
     } else if (call.action == Action::kMarkRedriven) {
-      answer.error = MarkRedriven(part);
+      answer.error = MarkRedriven(call, part);
     } else if (known != nullptr && known->header.holds_letters) {
       base::OffsetSpans redriven;
       base::AppendSpan({0, known->state.start()}, redriven);
@@ -49,7 +60,25 @@ void ShareGroup::Control(const QueueControlCall& call, AnswerDone<QueueControlCa
   });
 }
 
-ErrorCode ShareGroup::MarkRedriven(const QueueControlCall::Part& part) {
+bool ShareGroup::UpdateClaim(const QueueControlCall& call) {
+  if (!call.claim) return true;
+  const bool holds = *call.claim == redrive_claim_;
+  // The jobs are appended, so their letters are marked even if the claim is lost.
+  if (call.ends_claim) {
+    if (holds) redrive_claim_until_ms_ = 0;
+    return true;
+  }
+
+  const bool may_take = call.action == QueueControlCall::Action::kReadRedriven &&
+                        conditions_.now_ms >= redrive_claim_until_ms_;
+  if (!holds && !may_take) return false;
+  redrive_claim_ = *call.claim;
+  redrive_claim_until_ms_ = conditions_.now_ms + kRedriveClaimMs;
+  return true;
+}
+
+ErrorCode ShareGroup::MarkRedriven(const QueueControlCall& call,
+                                   const QueueControlCall::Part& part) {
   const auto view = node().metadata();
   const cluster::Topic* const topic = view->metadata.FindTopic(part.id.topic);
   // The caller's node has other metadata for a moment.
@@ -66,11 +95,14 @@ ErrorCode ShareGroup::MarkRedriven(const QueueControlCall::Part& part) {
     queue_.Reset(header, 0);
   }
   MakeScheduleRoom(kMaxScheduleBytes / kScheduledJobBytes);
+  // The step has reserved the room for all gaps but those of rejected jobs. A quota must not make
+  // the next step repeat the others.
+  if (call.ends_claim) conditions_.max_scheduled += static_cast<int64_t>(kMaxRedrivenJobs);
   queue_.NoteOwnCommit(part.id);
   return queue_.Finish(part.id, part.offsets) ? ErrorCode::kNone : ErrorCode::kTooManyOffsets;
 }
 
-// ---- warnings about delayed jobs ----
+// ---- warnings ----
 
 std::string ShareGroup::DelayWarning() const {
   const auto view = node().metadata();
@@ -96,6 +128,27 @@ std::string ShareGroup::DelayWarning() const {
     }
   }
   return warning;
+}
+
+std::string ShareGroup::AllWarnings() const {
+  std::vector<std::string> warnings;
+  if (!warning_.empty()) warnings.push_back(warning_);
+  if (cluster::LacksCopySetting(settings_)) {
+    warnings.push_back(
+        base::StrCat("writes dead letters without their jobs, which cannot be redriven; set ",
+                     cluster::kDeadLetterCopies.name, " to true, or to false to accept that"));
+  }
+
+  const ShareQueue::UnreadableTimes& unreadable = queue_.unreadable_times();
+  if (unreadable.jobs > 0 &&
+      conditions_.now_ms - unreadable.delivered_ms < kUnreadableTimesShownMs) {
+    warnings.push_back(
+        base::StrCat("has delivered ", unreadable.jobs, unreadable.jobs == 1 ? " job" : " jobs",
+                     " with an unreadable cairn-deliver-at without delay, most recently ",
+                     unreadable.partition.first, "/", unreadable.partition.second, " offset ",
+                     unreadable.offset));
+  }
+  return absl::StrJoin(warnings, ". It also ");
 }
 
 void ShareGroup::UpdateWarning() {

@@ -19,6 +19,9 @@ constexpr int64_t kStartRetryNs = 500 * kNsPerMs;
 constexpr int64_t kLogStartCheckMs = 10'000;
 constexpr int64_t kLetterRetryNs = 1'000 * kNsPerMs;
 constexpr int64_t kLettersAtATime = 1'000;
+// How often jobs that were too large for a letter are read again, because compaction may remove
+// them.
+constexpr int64_t kUncopiedRetryMs = 600'000;
 
 using FoundStarts = absl::StatusOr<std::vector<FoundOffset>>;
 
@@ -32,6 +35,17 @@ bool WasDeleted(const cluster::Metadata& metadata, const QueueHeader& header) {
   const cluster::Topic* const topic = metadata.FindTopic(header.id.topic);
   return (topic == nullptr || topic->id != header.id.topic_id) &&
          std::cmp_less(header.topic_number, metadata.next_topic.value());
+}
+
+LetterRules LetterRulesOf(const cluster::Node& node, const cluster::GroupSettings& settings) {
+  const auto view = node.metadata();
+  const cluster::Topic* const topic =
+      view->metadata.FindTopic(TextOf(settings, cluster::kDeadLetterTopic));
+  if (topic == nullptr) return {};
+  const log::BatchLimits limits = JobLimitsOf(*topic);
+  return {.copies = TextOf(settings, cluster::kDeadLetterCopies) == "true",
+          .max_record_bytes = limits.max_record_bytes,
+          .max_batch_bytes = limits.max_batch_bytes};
 }
 
 }  // namespace
@@ -269,7 +283,11 @@ void ShareGroup::TrimTopic(std::vector<SharePartition> partitions) {
     for (size_t i = 0; i < asked.size(); ++i) {
       // A leader whose metadata is behind answers for an earlier topic of this name.
       const FoundOffset& log = (*found)[i];
-      if (log.topic_id && *log.topic_id == asked[i].topic_id) queue_.Trim(asked[i], log.log_start);
+      if (!log.topic_id || *log.topic_id != asked[i].topic_id) continue;
+      queue_.Trim(asked[i], log.log_start);
+      // The letter of a removed job is small.
+      if (const auto held = uncopied_.find(QueueKeyOf(asked[i])); held != uncopied_.end())
+        held->second.erase(held->second.begin(), held->second.lower_bound(log.log_start));
     }
     Store();
   };
@@ -286,28 +304,84 @@ void ShareGroup::SendDeadLetters() {
     return SetDeadLetterError(
         "has no dead-letter topic; run `cairn queue set` with --dead-letters or --discard-failed");
   }
-  const auto has_failed = [](const auto& one) {
-    return one.second.state.count(JobState::kFailed) > 0;
+  const auto has_failed = [this](const auto& one) {
+    const auto held = uncopied_.find(one.first);
+    return one.second.state.count(JobState::kFailed) >
+           (held == uncopied_.end() ? 0 : std::ssize(held->second));
   };
   const auto& all = queue_.partitions();
   auto next = std::find_if(all.upper_bound(last_letters_), all.end(), has_failed);
   if (next == all.end()) next = std::ranges::find_if(all, has_failed);
+  if (next == all.end()) return SetDeadLetterError(UncopiedError());
   last_letters_ = next->first;
   sends_letters_ = true;
   letters_duty_.MarkDue();
+  if (uncopied_.empty()) {
+    uncopied_under_ = LetterRulesOf(node(), settings_);
+    uncopied_until_ms_ = conditions_.now_ms + kUncopiedRetryMs;
+  }
   const DeadLetters letters{.group = id_,
                             .source = next->second.header.id,
-                            .failed = next->second.state.Failed(kLettersAtATime),
+                            .failed = NextLetters(next->first),
                             .topic = TextOf(settings_, cluster::kDeadLetterTopic),
                             .copies = TextOf(settings_, cluster::kDeadLetterCopies) == "true"};
   // Only a committed failure gets a letter. After an error, the next coordinator sends it.
   AfterWrites(scope_.Guard([this, letters, allowed = CheckLetters(letters)](ErrorCode error) {
     if (error != ErrorCode::kNone) return;
-    auto then = scope_.Bind(
-        [this, letters](const absl::StatusOr<int64_t>& end) { OnDeadLetters(letters, end); });
+    auto then = scope_.Bind([this, letters](const absl::StatusOr<WrittenLetters>& written) {
+      OnDeadLetters(letters, written);
+    });
     if (!allowed.ok()) return then(allowed);
     WriteDeadLetters(node(), dependencies_.reader, letters, std::move(then));
   }));
+}
+
+std::vector<JobRange> ShareGroup::NextLetters(const QueueKey& key) const {
+  const DeliveryState& state = queue_.partitions().at(key).state;
+  const auto held = uncopied_.find(key);
+  if (held == uncopied_.end()) return state.Failed(kLettersAtATime);
+
+  std::vector<JobRange> next;
+  for (JobRange range : state.Failed(kLettersAtATime + std::ssize(held->second))) {
+    for (const int64_t end = range.end; range.first < end; ++range.first) {
+      range.end = range.first + 1;
+      if (!held->second.contains(range.first)) next.push_back(range);
+    }
+  }
+  return next;
+}
+
+void ShareGroup::ReviewUncopied() {
+  if (uncopied_.empty()) return;
+  if (conditions_.now_ms >= uncopied_until_ms_ ||
+      LetterRulesOf(node(), settings_) != uncopied_under_)
+    return uncopied_.clear();
+
+  for (auto& [key, offsets] : uncopied_) {
+    base::OffsetSpans failed;
+    if (const auto known = queue_.partitions().find(key); known != queue_.partitions().end()) {
+      for (const JobRange& range : known->second.state.Failed(INT64_MAX))
+        base::AppendSpan({range.first, range.end}, failed);
+    }
+    std::erase_if(offsets, [&failed](int64_t offset) {
+      return !base::Covers(failed, OffsetSpan{offset, offset + 1});
+    });
+  }
+  std::erase_if(uncopied_, [](const auto& one) { return one.second.empty(); });
+}
+
+std::string ShareGroup::UncopiedError() const {
+  size_t jobs = 0;
+  std::string first;
+  for (const auto& [key, offsets] : uncopied_) {
+    if (jobs == 0 && !offsets.empty())
+      first = base::StrCat(key.first, "/", key.second, " offset ", *offsets.begin());
+    jobs += offsets.size();
+  }
+  if (jobs == 0) return "";
+  return base::StrCat("cannot copy ", jobs, jobs == 1 ? " failed job" : " failed jobs", " to ",
+                      TextOf(settings_, cluster::kDeadLetterTopic), ", beginning with ", first,
+                      ": ", uncopied_cause_);
 }
 
 absl::Status ShareGroup::CheckLetters(const DeadLetters& letters) const {
@@ -326,19 +400,26 @@ void ShareGroup::SetDeadLetterError(std::string error) {
                            : absl::FailedPreconditionError(dead_letter_error_));
 }
 
-void ShareGroup::OnDeadLetters(const DeadLetters& letters, const absl::StatusOr<int64_t>& end) {
-  if (!end.ok()) {
-    SetDeadLetterError(
-        base::StrCat("cannot write dead letters to ", letters.topic, ": ", end.status().message()));
+void ShareGroup::OnDeadLetters(const DeadLetters& letters,
+                               const absl::StatusOr<WrittenLetters>& written) {
+  if (!written.ok()) {
+    SetDeadLetterError(base::StrCat("cannot write dead letters to ", letters.topic, ": ",
+                                    written.status().message()));
     scope_.After(kLetterRetryNs, [this] { sends_letters_ = false; });
     return;
   }
+
   Refresh();
-  for (const JobRange& range : letters.failed) {
-    if (range.first >= *end) break;
-    queue_.FinishFailed(letters.source, {range.first, std::min(range.end, *end)});
+  const int64_t end = written->end;
+  if (!written->oversize.ok()) {
+    uncopied_[QueueKeyOf(letters.source)].insert(end);
+    uncopied_cause_ = std::string(written->oversize.message());
   }
-  SetDeadLetterError("");
+  for (const JobRange& range : letters.failed) {
+    if (range.first >= end) break;
+    queue_.FinishFailed(letters.source, {range.first, std::min(range.end, end)});
+  }
+  SetDeadLetterError(UncopiedError());
   sends_letters_ = false;
   Store();
 }

@@ -5,6 +5,8 @@
 #include <span>
 #include <utility>
 
+#include "base/debug_check.h"
+
 namespace cairn::groups {
 namespace {
 
@@ -69,7 +71,8 @@ size_t ShareQueue::spare_bytes() const {
 }
 
 DeliveryState::Context ShareQueue::context() {
-  const bool keeps_errors = conditions_.is_managed && conditions_.room == Room::kEnough;
+  const size_t max_error_bytes =
+      conditions_.room == Room::kEnough ? kMaxJobErrorBytes : kMinJobErrorBytes;
   return {.rules = conditions_.rules,
           .now_ms = conditions_.now_ms,
           .outcomes = outcomes_,
@@ -77,8 +80,7 @@ DeliveryState::Context ShareQueue::context() {
           .schedule_room =
               std::clamp<int64_t>(conditions_.max_scheduled - scheduled_, 0,
                                   static_cast<int64_t>(spare_bytes() / kScheduledJobBytes)),
-          .error_room =
-              keeps_errors ? kMaxAllErrorBytes - std::min(error_bytes_, kMaxAllErrorBytes) : 0};
+          .max_error_bytes = conditions_.is_managed ? max_error_bytes : 0};
 }
 
 void ShareQueue::Update(Partition& partition, absl::FunctionRef<void(DeliveryState&)> change) {
@@ -143,6 +145,7 @@ std::vector<ShareExchangeAnswer::Step> ShareQueue::Exchange(const ShareExchangeC
     }
     Close(call, call.steps[i]);
   }
+  if (error_bytes_ > kMaxAllErrorBytes) ShortenErrors();
   if (call.node_stops) {
     EndSessions([&call](const LockHolder& holder) { return holder.run == call.run; },
                 DeliveryState::Delivery::kIsUndone);
@@ -160,7 +163,34 @@ std::vector<ShareExchangeAnswer::Step> ShareQueue::Exchange(const ShareExchangeC
   return answers;
 }
 
+void ShareQueue::ShortenErrors() {
+  const auto fits = [this](size_t max_bytes) {
+    size_t bytes = 0;
+    for (const auto& [key, partition] : partitions_)
+      bytes += partition.state.ErrorBytesIfCut(max_bytes);
+    return bytes <= kMaxAllErrorBytes;
+  };
+  // Coarse steps, so that the same errors are not written again for each further one.
+  size_t max_bytes = kMaxJobErrorBytes;
+  while (max_bytes > kMinJobErrorBytes && !fits(max_bytes))
+    max_bytes = std::max(max_bytes * 3 / 4, kMinJobErrorBytes);
+
+  size_t room = kMaxAllErrorBytes;
+  for (auto& [key, partition] : partitions_) {
+    if (partition.state.error_bytes() == 0) continue;
+    Update(partition, [&](DeliveryState& state) { state.ShortenErrors(max_bytes, room); });
+  }
+  CAIRN_DCHECK(error_bytes_ <= kMaxAllErrorBytes, "the group fits into one batch");
+}
+
 void ShareQueue::ApplyNote(Partition& partition, const ReadNote& note) {
+  if (note.unreadable_times) {
+    unreadable_times_ = {.jobs = unreadable_times_.jobs + *note.unreadable_times,
+                         .partition = QueueKeyOf(partition.header.id),
+                         .offset = note.first,
+                         .delivered_ms = conditions_.now_ms};
+    return;
+  }
   Update(partition,
          [&](DeliveryState& state) { partition.header.lost += state.Apply(context(), note); });
   kafka::Tagged<LongestWait>& longest = partition.header.longest;

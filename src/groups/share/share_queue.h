@@ -42,6 +42,15 @@ class ShareQueue {
     int64_t lowered_in = 0;  // the version
   };
 
+  // The jobs that were delivered at once, because their cairn-deliver-at is no time. Not stored.
+  struct UnreadableTimes {
+    int64_t jobs = 0;
+    // Of the last one.
+    QueueKey partition = {};
+    int64_t offset = 0;
+    int64_t delivered_ms = 0;  // monotonic
+  };
+
   // The last two outlive the queue. Each stored lock gets a full duration.
   ShareQueue(const ShareTable& stored, const Conditions& conditions, const TopicCatalog& topics);
 
@@ -59,6 +68,7 @@ class ShareQueue {
   // Whether a Kafka worker has held jobs without a break since then.
   bool HasSessionBusySince(int64_t time_ms) const;
   const JobOutcomes& outcomes() const { return outcomes_; }
+  const UnreadableTimes& unreadable_times() const { return unreadable_times_; }
   // Expire has no work before this time.
   int64_t due_ms() const { return due_ms_; }
   // Rises when an offer falls.
@@ -94,6 +104,8 @@ class ShareQueue {
   ErrorCode Acknowledge(Partition* partition, const ShareStep& step, const AckSet& acks);
   void Close(const ShareExchangeCall& call, const ShareStep& step);
   void ApplyNote(Partition& partition, const ReadNote& note);
+  // Cuts all errors to the greatest length at which they fit into kMaxAllErrorBytes.
+  void ShortenErrors();
   bool HoldsAny(const std::string& worker) const;
   void Acquire(const ShareStep::Source& source, Partition& partition, DeliveryState::Fetch& fetch);
   void NoteTimers(const DeliveryState& state);
@@ -111,6 +123,7 @@ class ShareQueue {
   std::map<QueueKey, Partition> partitions_;
   std::set<QueueKey> changed_;
   JobOutcomes outcomes_ = {};
+  UnreadableTimes unreadable_times_;
   int64_t unfinished_ = 0;
   int64_t failed_ = 0;
   int64_t holders_ = 0;

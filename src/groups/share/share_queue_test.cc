@@ -147,6 +147,41 @@ TEST_F(ShareQueueTest, ErrorsAndCountsOfFailedJobsSurviveARestart) {
   EXPECT_EQ(partition().header.dead_lettered.value_or(0), 1);
 }
 
+TEST_F(ShareQueueTest, TheErrorsOfAMassFailureAreShortenedAndNotDropped) {
+  constexpr int32_t kJobs = 10'000;
+  constexpr int32_t kJobsPerCall = 500;
+  conditions_.keeps_failed = true;
+  Fetch(kJobs, kJobs);
+  for (int64_t first = 0; first < kJobs; first += kJobsPerCall) {
+    AckSet acks;
+    for (int64_t offset = first; offset < first + kJobsPerCall; ++offset) {
+      std::string error = "timeout of job " + std::to_string(offset) + " ";
+      error.resize(kMaxJobErrorBytes, 'x');
+      acks.ranges.push_back(
+          {.first = offset, .end = offset + 1, .type = AckType::kReject, .error = error});
+    }
+    Step({.worker = "w", .acks = {acks}});
+  }
+
+  Restart();
+  EXPECT_LE(state().error_bytes(), kMaxAllErrorBytes);
+  ASSERT_EQ(queue_->failed(), kJobs);
+  for (const JobRange& job : state().Failed(kJobs)) {
+    ASSERT_NE(job.error, nullptr) << job.first;
+    ASSERT_TRUE(job.error->starts_with("timeout of job " + std::to_string(job.first) + " "))
+        << *job.error;
+  }
+}
+
+TEST_F(ShareQueueTest, AQueueAtItsQuotaKeepsTheBeginningOfAnError) {
+  conditions_.keeps_failed = true;
+  conditions_.room = ShareQueue::Room::kLittle;
+  Fetch(1, 1);
+  Acknowledge({.first = 0, .end = 1, .type = AckType::kReject, .error = "no such user as nobody"});
+  ASSERT_NE(state().Failed(1).at(0).error, nullptr);
+  EXPECT_EQ(*state().Failed(1).at(0).error, "no such user as ");
+}
+
 TEST_F(ShareQueueTest, ALastDeliveryIsAloneAtItsKafkaWorker) {
   session_ = 1;
   Fetch(1, 1);

@@ -25,7 +25,7 @@ void ShareSource::Poll() {
 }
 
 void ShareSource::Open() {
-  auto log = OpenSharePartition(dependencies_.node, id_, isolation_);
+  auto log = OpenSharePartition(dependencies_.node, id_, isolation_, ReadsFor::kWorkers);
   if (!log.ok()) return Fail(log.status());
   state_ = State::kOpening;
   reader_ = std::make_shared<JobReader>(*std::move(log), dependencies_.node.response_memory(),

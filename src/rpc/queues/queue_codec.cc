@@ -234,6 +234,7 @@ absl::Status WriteQueueResponse(const QueueNames& names, const groups::ShareResu
                                 v1::ReceiveResponse& response) {
   CAIRN_RETURN_IF_ERROR(WriteAckResults(names.group, result, response));
   response.set_may_have_more(result.may_have_more);
+  response.set_created(result.created);
   WriteQueueRules(names.settings, *response.mutable_rules());
   absl::Status failure = StatusOfQueue(result.error, names.group);
   for (const auto& [index, read] : result.partitions) {

@@ -1,6 +1,7 @@
 #include "rpc/queues/queue_control.h"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 #include <string>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "base/escaped_name.h"
 #include "base/status_macros.h"
+#include "broker/batch_rules.h"
 #include "cairn/v1/queues.pb.h"
 #include "cluster/plan/share_settings.h"
 #include "groups/share/dead_letters.h"
@@ -66,7 +68,9 @@ absl::StatusOr<QueuePlan> PlanQueue(const ServiceContext& context, const CallRep
   for (const std::string& name : topics) {
     CAIRN_RETURN_IF_ERROR(report.Require(operations::kUseTopicInGroup, {.name = name}));
     CAIRN_ASSIGN_OR_RETURN(const broker::TopicInfo topic, context.broker.DescribeTopic(name));
-    plan.letter_bytes = std::clamp(topic.settings.max_record_bytes + kLetterHeaderBytes,
+    // Kafka clients may send larger records than others.
+    const uint64_t job_bytes = broker::BatchRulesOf(topic.settings).kafka_limits.max_record_bytes;
+    plan.letter_bytes = std::clamp(static_cast<int64_t>(job_bytes) + kLetterHeaderBytes,
                                    plan.letter_bytes, broker::kMaxTopicBatchBytes);
   }
   const auto present =
@@ -145,6 +149,21 @@ void WithQueue(const ServiceContext& context, UnaryCall* call, const std::string
                 });
 }
 
+// As WithQueue, after the queue has started the partitions that were just added to its topics.
+void WithAllPartitions(const ServiceContext& context, UnaryCall* call, const std::string& field,
+                       const std::function<void(const groups::QueueReport&)>& then) {
+  const auto describe = [&context, call, field, then](const auto& started) {
+    started.ok() ? WithQueue(context, call, field, then) : call->End(started.status());
+  };
+  WithQueue(
+      context, call, field, [&context, field, describe](const groups::QueueReport& /*queue*/) {
+        CallPatiently(context.groups.coordinators(),
+                      groups::QueueControlCall{base::UnescapeName(field),
+                                               groups::QueueControlCall::Action::kApplySettings},
+                      describe);
+      });
+}
+
 void PauseQueue(const ServiceContext& context, UnaryCall* call,
                 const v1::PauseQueueRequest* request, v1::PauseQueueResponse* /*response*/) {
   cluster::ConfigureGroup change{.group = base::EscapeName(base::UnescapeName(request->group()))};
@@ -177,17 +196,17 @@ void PurgeQueue(const ServiceContext& context, UnaryCall* call,
     CallPatiently(context.groups.coordinators(), std::move(control),
                   [call](const auto& answer) { call->End(answer.status()); });
   };
-  WithQueue(context, call, request->group(),
-            [&context, call, purge](const groups::QueueReport& queue) {
-              std::vector<groups::FindOffsetsCall::Place> places;
-              for (const groups::QueuePartition& one : queue.partitions) {
-                absl::Status may =
-                    call->report().Require(operations::kUseTopicInGroup, {.name = one.topic});
-                if (!may.ok()) return call->End(std::move(may));
-                places.push_back({one.topic, one.partition});
-              }
-              context.groups.FindOffsets(places, -1, std::bind_front(purge, queue.partitions));
-            });
+  WithAllPartitions(
+      context, call, request->group(), [&context, call, purge](const groups::QueueReport& queue) {
+        std::vector<groups::FindOffsetsCall::Place> places;
+        for (const groups::QueuePartition& one : queue.partitions) {
+          absl::Status may =
+              call->report().Require(operations::kUseTopicInGroup, {.name = one.topic});
+          if (!may.ok()) return call->End(std::move(may));
+          places.push_back({one.topic, one.partition});
+        }
+        context.groups.FindOffsets(places, -1, std::bind_front(purge, queue.partitions));
+      });
 }
 
 void RedriveQueue(const ServiceContext& context, UnaryCall* call, const v1::RedriveRequest* request,

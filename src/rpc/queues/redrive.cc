@@ -1,13 +1,17 @@
 #include "rpc/queues/redrive.h"
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <memory>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/match.h"
+#include "base/debug_check.h"
 #include "base/escaped_name.h"
+#include "base/json_bytes.h"
 #include "base/status_macros.h"
 #include "cluster/plan/share_settings.h"
 #include "groups/share/dead_letters.h"
@@ -24,10 +28,13 @@ using groups::JobReader;
 using groups::QueueControlCall;
 
 // Of one step.
-constexpr uint64_t kMaxRedrivenJobs = 1'000;
 constexpr size_t kMaxRedriveReadBytes = 512 << 10;
 constexpr size_t kMaxRedrivePartitions = 32;
 constexpr int64_t kMaxRedrivePauseNs = 1'000'000'000;
+// While another redrive has its turn.
+constexpr int64_t kRedriveTurnPauseNs = 200'000'000;
+// The node's ID is in the bits above, which makes a claim unique.
+constexpr int kClaimCounterBits = 40;
 
 bool SelectsLetter(const v1::RedriveRequest& request, const groups::OpenedLetter& letter) {
   return (request.topic().empty() || request.topic() == letter.topic) &&
@@ -37,6 +44,27 @@ bool SelectsLetter(const v1::RedriveRequest& request, const groups::OpenedLetter
          letter.job.timestamp_ms >= request.since_ms();
 }
 
+// A letter that matches the request.
+struct SelectedLetter {
+  enum class Outcome : uint8_t { kPending, kRedriven, kSkipped, kRejected };
+  int64_t offset = 0;  // in the dead-letter topic
+  v1::RedriveResponse::FailedJob job = {};
+  std::string record = {};  // as it is stored
+  Outcome outcome = Outcome::kPending;
+  std::string cause = {};  // why it is skipped or rejected
+};
+
+absl::Status AddJobOfLetter(const SelectedLetter& letter, int64_t now_ms, log::BatchBuilder& jobs) {
+  log::RecordView record;
+  CAIRN_RETURN_IF_ERROR(log::RecordsReader(letter.record, 0).Next(record).status());
+  std::optional<groups::OpenedLetter> opened = groups::OpenLetter(std::move(record));
+  if (!opened) return absl::InternalError("a dead letter cannot be opened again");
+  opened->job.timestamp_ms = now_ms;
+  jobs.Add(opened->job);
+  return absl::OkStatus();
+}
+
+// Belongs to `executor_` after Start.
 class RedriveStep : public std::enable_shared_from_this<RedriveStep> {
  public:
   RedriveStep(const ServiceContext& context, UnaryCall& call, const v1::RedriveRequest& request,
@@ -47,25 +75,23 @@ class RedriveStep : public std::enable_shared_from_this<RedriveStep> {
     for (const groups::QueuePartition& one : queue.partitions)
       targets_.emplace(one.topic, one.partition);
     if (absl::Status opened = Open(); !opened.ok()) return call_.End(std::move(opened));
-    if (const int64_t pause_ns = ChargeQuotas(); pause_ns > 0) {
-      *response_.mutable_cursor() = request_.cursor();
-      executor_.PostAfter(std::min(pause_ns, kMaxRedrivePauseNs),
-                          [call = &call_] { call->End(absl::OkStatus()); });
-      return;
-    }
+    if (const int64_t pause_ns = ChargeQuotas(); pause_ns > 0)
+      return RepeatAfter(std::min(pause_ns, kMaxRedrivePauseNs));
     context_.groups.FindOffsets({{letters_.topic, letters_.partition}}, -1,
                                 Then(&RedriveStep::TakeRange));
   }
 
  private:
   using Place = std::pair<std::string, int32_t>;
+  using Outcome = SelectedLetter::Outcome;
+  using Letters = std::vector<size_t>;  // indexes into selected_, of one target partition
 
-  // Continues on the reader's executor, or ends the call with the error.
+  // Continues on the reader's executor, or fails with the error.
   template <typename Value>
   absl::AnyInvocable<void(absl::StatusOr<Value>)> Then(void (RedriveStep::*next)(const Value&)) {
     return env::On(executor_,
                    [self = shared_from_this(), next](const absl::StatusOr<Value>& value) {
-                     value.ok() ? (*self.*next)(*value) : self->call_.End(value.status());
+                     value.ok() ? (*self.*next)(*value) : self->Fail(value.status());
                    });
   }
 
@@ -89,7 +115,8 @@ class RedriveStep : public std::enable_shared_from_this<RedriveStep> {
     if (letters_.partition < 0 || letters_.partition >= partitions_)
       return absl::InvalidArgumentError("`cursor` is not of this queue");
     CAIRN_ASSIGN_OR_RETURN(
-        auto log, OpenSharePartition(context_.node, letters_, broker::Isolation::kCommitted));
+        auto log, OpenSharePartition(context_.node, letters_, broker::Isolation::kCommitted,
+                                     groups::ReadsFor::kNode));
     reader_ = std::make_shared<JobReader>(std::move(log), context_.node.response_memory(),
                                           executor_, JobReader::Options());
     return absl::OkStatus();
@@ -101,13 +128,37 @@ class RedriveStep : public std::enable_shared_from_this<RedriveStep> {
     const cluster::QuotaClient client{.user = user,
                                       .principals = call_.report().guard().principals()};
     cluster::ClientQuotas& quotas = context_.node.tenants().client_quotas();
-    size_t written = 0;
-    for (const auto& [place, batch] : batches_) written += batch.size_bytes();
     const int64_t pause_ns = quotas.Charge(cluster::QuotaKey::kConsumerByteRate, client,
                                            static_cast<double>(read_bytes_));
     return std::max(pause_ns, quotas.Charge(cluster::QuotaKey::kProducerByteRate, client,
-                                            static_cast<double>(written)));
+                                            static_cast<double>(written_bytes_)));
   }
+
+  // The client sends the same request again.
+  void RepeatAfter(int64_t pause_ns) {
+    *response_.mutable_cursor() = request_.cursor();
+    executor_.PostAfter(pause_ns, [call = &call_] { call->End(absl::OkStatus()); });
+  }
+
+  QueueControlCall Control(QueueControlCall::Action action, base::OffsetSpans offsets = {}) const {
+    QueueControlCall control{group_, action, {}, {{letters_, std::move(offsets)}}};
+    if (!request_.dry_run()) control.claim.emplace(claim_);
+    return control;
+  }
+
+  // Ends the claim, and then the call.
+  void Fail(absl::Status why) {
+    if (!has_claim_) return call_.End(std::move(why));
+    QueueControlCall release = Control(QueueControlCall::Action::kMarkRedriven);
+    release.parts.clear();
+    release.ends_claim.emplace(true);
+    // If this fails, too, the claim expires.
+    CallPatiently(
+        coordinators_, std::move(release),
+        [call = &call_, why](const auto& /*released*/) { call->End(why); }, 0);
+  }
+
+  // ---- reading the letters ----
 
   void TakeRange(const std::vector<groups::FoundOffset>& logs) {
     const groups::FoundOffset& log = logs.at(0);
@@ -115,24 +166,24 @@ class RedriveStep : public std::enable_shared_from_this<RedriveStep> {
     end_ = log.readable_end.value_or(log.end);
     if (request_.cursor().has_end()) end_ = std::min(end_, request_.cursor().end());
     base::AppendSpan({0, log.log_start}, settled_);
-    CallPatiently(
-        coordinators_,
-        QueueControlCall{group_, QueueControlCall::Action::kReadRedriven, {}, {{letters_}}},
-        Then(&RedriveStep::TakeRedriven));
+    CallPatiently(coordinators_, Control(QueueControlCall::Action::kReadRedriven),
+                  Then(&RedriveStep::TakeRedriven));
   }
 
   void TakeRedriven(const groups::QueueControlAnswer& answer) {
+    if (answer.lacks_claim) return RepeatAfter(kRedriveTurnPauseNs);
+    has_claim_ = !request_.dry_run();
+
     auto spans = base::ParseSpans(answer.redriven);
-    if (!spans) return call_.End(absl::DataLossError("the coordinator sent malformed ranges"));
+    if (!spans) return Fail(absl::DataLossError("the coordinator sent malformed ranges"));
     redriven_ = *std::move(spans);
     Read(absl::OkStatus());
   }
 
   bool IsFull() const {
-    const auto jobs = static_cast<uint64_t>(response_.jobs_size());
-    return is_batch_full_ || jobs == kMaxRedrivenJobs ||
-           (jobs > 0 && jobs == request_.max_jobs()) || read_bytes_ >= kMaxRedriveReadBytes ||
-           batches_.size() == kMaxRedrivePartitions;
+    return selected_.size() == groups::kMaxRedrivenJobs ||
+           (jobs_ > 0 && jobs_ == request_.max_jobs()) || read_bytes_ >= kMaxRedriveReadBytes ||
+           by_target_.size() == kMaxRedrivePartitions;
   }
 
   void Read(absl::Status status) {
@@ -149,9 +200,12 @@ class RedriveStep : public std::enable_shared_from_this<RedriveStep> {
       }
       status = found.ok() ? Take(*found) : found.status();
     }
-    if (!status.ok()) return call_.End(std::move(status));
+    if (!status.ok()) return Fail(std::move(status));
+
     ChargeQuotas();
-    request_.dry_run() ? Respond({}) : AppendNext({});
+    if (request_.dry_run()) return Respond({});
+    if (by_target_.empty()) return Mark();
+    Reserve();
   }
 
   // No later redrive needs the offsets up to `end`.
@@ -162,67 +216,178 @@ class RedriveStep : public std::enable_shared_from_this<RedriveStep> {
 
   absl::Status Take(const JobReader::Found& found) {
     if (found.kind != JobReader::Found::Kind::kRecord) return Settle(found.end);
-    read_bytes_ += found.batch->records[found.index].bytes.size();
+    const std::string_view bytes = found.batch->records[found.index].bytes;
+    read_bytes_ += bytes.size();
     CAIRN_ASSIGN_OR_RETURN(log::RecordView record, found.batch->Parse(found.index));
     const auto letter = groups::OpenLetter(std::move(record));
     if (!letter || letter->group != group_) return Settle(next_ + 1);
-    if (SelectsLetter(request_, *letter)) {
-      const cluster::Topic* const topic = view_->metadata.FindTopic(letter->topic);
-      // In a compacted topic, the job would replace a newer one with its key.
-      if (letter->has_copy() && topic != nullptr && !broker::IsCompacted(topic->settings) &&
-          targets_.contains({letter->topic, letter->partition}))
-        return Add(*letter, *topic);
-      response_.set_skipped(response_.skipped() + 1);
-    }
+
+    if (SelectsLetter(request_, *letter)) CAIRN_RETURN_IF_ERROR(Select(*letter, bytes));
     ++next_;
     return absl::OkStatus();
   }
 
-  absl::Status Add(const groups::OpenedLetter& letter, const cluster::Topic& topic) {
-    if (!request_.dry_run()) {
-      log::BatchBuilder& batch = batches_[{letter.topic, letter.partition}];
-      if (batch.empty()) {
-        CAIRN_RETURN_IF_ERROR(call_.report().Check(operations::kProduce, {.name = topic.name}));
-        CAIRN_RETURN_IF_ERROR(
-            operations::AuthorizeAppend(context_.node, call_.report(), {.topic = topic.name}));
-      } else if (std::cmp_greater(
-                     batch.size_bytes() + groups::LetterBytes(letter.job),
-                     std::min(topic.settings.max_record_bytes, topic.settings.max_batch_bytes))) {
-        is_batch_full_ = true;
-        return absl::OkStatus();
-      }
-      log::RecordView job = letter.job;
-      job.timestamp_ms = context_.clock.WallMs();
-      batch.Add(job);
-    }
-    v1::RedriveResponse::FailedJob& row = *response_.add_jobs();
-    row.set_topic(letter.topic);
-    row.set_partition(letter.partition);
-    row.set_offset(letter.offset);
-    row.set_failed_ms(letter.job.timestamp_ms);
-    row.set_reason(AsText(letter.reason));
-    return Settle(next_ + 1);
+  // "" if the job can be returned.
+  std::string_view WhySkipped(const groups::OpenedLetter& letter) const {
+    if (letter.is_gone) return "its record was removed before its letter was written";
+    if (!letter.has_copy) return "its letter has no copy of it";
+    const cluster::Topic* const topic = view_->metadata.FindTopic(letter.topic);
+    if (topic == nullptr || !targets_.contains({letter.topic, letter.partition}))
+      return "the queue does not have its partition";
+    if (broker::IsCompacted(topic->settings))
+      return "its topic is compacted, so it would replace a newer record";
+    return "";
   }
 
-  void AppendNext(const broker::ProduceResult& /*last*/) {
-    if (batches_.empty()) {
-      if (settled_.empty()) return Respond({});
-      return CallPatiently(
-          coordinators_,
-          QueueControlCall{
-              group_, QueueControlCall::Action::kMarkRedriven, {}, {{letters_, settled_}}},
-          Then(&RedriveStep::Respond));
+  absl::Status Select(const groups::OpenedLetter& letter, std::string_view record) {
+    SelectedLetter& selected = selected_.emplace_back();
+    selected.offset = next_;
+    selected.job.set_topic(AsText(letter.topic));
+    selected.job.set_partition(letter.partition);
+    selected.job.set_offset(letter.offset);
+    selected.job.set_failed_ms(letter.job.timestamp_ms);
+    selected.job.set_reason(AsText(letter.reason));
+    selected.cause = WhySkipped(letter);
+    if (!selected.cause.empty()) {
+      selected.outcome = Outcome::kSkipped;
+      return absl::OkStatus();
     }
-    const auto next = batches_.extract(batches_.begin());
-    auto target = context_.broker.FindPartition(next.key().first, PartitionId(next.key().second));
-    if (!target.ok()) return call_.End(target.status());
+
+    ++jobs_;
+    if (request_.dry_run()) {
+      selected.outcome = Outcome::kRedriven;
+      return absl::OkStatus();
+    }
+
+    Letters& letters = by_target_[{letter.topic, letter.partition}];
+    if (letters.empty()) {
+      CAIRN_RETURN_IF_ERROR(call_.report().Check(operations::kProduce, {.name = letter.topic}));
+      CAIRN_RETURN_IF_ERROR(
+          operations::AuthorizeAppend(context_.node, call_.report(), {.topic = letter.topic}));
+    }
+    letters.push_back(selected_.size() - 1);
+    selected.record = record;
+    written_bytes_ += groups::LetterBytes(letter.job);
+    return absl::OkStatus();
+  }
+
+  // ---- appending the jobs ----
+
+  // The settled offsets, and the letters with this outcome.
+  base::OffsetSpans SettledAnd(Outcome outcome) const {
+    base::OffsetSpans parts = settled_;
+    for (const SelectedLetter& letter : selected_) {
+      if (letter.outcome == outcome) parts.push_back({letter.offset, letter.offset + 1});
+    }
+    std::ranges::sort(parts, {}, &base::OffsetSpan::first);
+
+    base::OffsetSpans merged;
+    for (const base::OffsetSpan part : parts) base::AppendSpan(part, merged);
+    return merged;
+  }
+
+  // Each letter that is left out takes space at the coordinator. An empty span takes that space
+  // now, because a failure after the appends would repeat the jobs.
+  void Reserve() {
+    const int64_t last_gap_end = SettledAnd(Outcome::kPending).back().first;
+    base::OffsetSpans offsets = base::SpansWithin(settled_, {0, last_gap_end});
+    offsets.push_back({last_gap_end, last_gap_end});
+    CallPatiently(coordinators_,
+                  Control(QueueControlCall::Action::kMarkRedriven, std::move(offsets)),
+                  Then(&RedriveStep::StartAppends));
+  }
+
+  void StartAppends(const groups::QueueControlAnswer& reserved) {
+    if (reserved.lacks_claim) return RepeatAfter(kRedriveTurnPauseNs);
+    for (const auto& [place, letters] : by_target_) batches_.push_back(letters);
+    AppendNext();
+  }
+
+  void AppendNext() {
+    if (batches_.empty()) return Mark();
+    auto done =
+        env::On(executor_,
+                [self = shared_from_this()](const absl::StatusOr<broker::ProduceResult>& result) {
+                  self->OnAppended(result.status());
+                });
+    const v1::RedriveResponse::FailedJob& first = selected_[batches_.front().front()].job;
+    auto target = context_.broker.FindPartition(first.topic(), PartitionId(first.partition()));
+    if (!target.ok()) return done(target.status());
+    absl::StatusOr<log::Batch> batch = BuildBatch(batches_.front(), first.topic());
+    if (!batch.ok()) return done(batch.status());
+
     target_ = *std::move(target);
-    log::Batch batch = next.mapped().Take();
-    batch.sender = call_.report().pool_user();
-    target_->Produce(std::move(batch), std::nullopt, Then(&RedriveStep::AppendNext));
+    batch->sender = call_.report().pool_user();
+    target_->Produce(*std::move(batch), std::nullopt, std::move(done));
+  }
+
+  absl::StatusOr<log::Batch> BuildBatch(const Letters& letters, const std::string& topic) const {
+    log::BatchBuilder jobs;
+    const int64_t now_ms = context_.clock.WallMs();
+    for (const size_t index : letters)
+      CAIRN_RETURN_IF_ERROR(AddJobOfLetter(selected_[index], now_ms, jobs));
+    return groups::TakeJobBatch(jobs, groups::JobLimitsOf(*view_->metadata.FindTopic(topic)));
+  }
+
+  void OnAppended(const absl::Status& status) {
+    const Letters letters = std::move(batches_.front());
+    batches_.pop_front();
+    CAIRN_DCHECK(!letters.empty(), "each batch has a job");
+
+    if (status.ok()) {
+      for (const size_t index : letters) selected_[index].outcome = Outcome::kRedriven;
+    } else if (!absl::IsInvalidArgument(status)) {
+      failure_.Update(status);
+      // The other parts of a halved batch would fail in the same way.
+      const auto& job = selected_[letters.front()].job;
+      std::erase_if(batches_, [&](const Letters& other) {
+        const auto& other_job = selected_[other.front()].job;
+        return other_job.topic() == job.topic() && other_job.partition() == job.partition();
+      });
+    } else if (letters.size() == 1) {
+      selected_[letters.front()].outcome = Outcome::kRejected;
+      selected_[letters.front()].cause =
+          base::CutText(base::StdView(status.message()), groups::kMaxJobErrorBytes);
+    } else {
+      // Halving finds the jobs that the topic rejects, and keeps the order of the others.
+      const auto middle = letters.begin() + std::ssize(letters) / 2;
+      batches_.emplace_front(middle, letters.end());
+      batches_.emplace_front(letters.begin(), middle);
+    }
+    AppendNext();
+  }
+
+  // ---- the result ----
+
+  void Mark() {
+    QueueControlCall mark =
+        Control(QueueControlCall::Action::kMarkRedriven, SettledAnd(Outcome::kRedriven));
+    if (mark.parts.front().offsets.empty()) mark.parts.clear();
+    mark.ends_claim.emplace(true);
+    CallPatiently(coordinators_, std::move(mark), Then(&RedriveStep::Respond));
   }
 
   void Respond(const groups::QueueControlAnswer& /*marked*/) {
+    // The next step begins with the first job whose append has failed, and finds later letters
+    // again.
+    const auto pending = std::ranges::find(selected_, Outcome::kPending, &SelectedLetter::outcome);
+    if (pending != selected_.end()) next_ = pending->offset;
+
+    for (SelectedLetter& letter : selected_) {
+      if (letter.outcome == Outcome::kRedriven) {
+        *response_.add_jobs() = std::move(letter.job);
+      } else if (letter.offset < next_) {
+        v1::RedriveResponse::SkippedJob& skipped = *response_.add_skipped_jobs();
+        *skipped.mutable_job() = std::move(letter.job);
+        skipped.set_cause(AsText(letter.cause));
+        skipped.set_rejected(letter.outcome == Outcome::kRejected);
+      }
+    }
+    response_.set_skipped(static_cast<uint64_t>(response_.skipped_jobs_size()));
+    // After progress, the next step reports the failure if it persists.
+    if (!failure_.ok() && response_.jobs().empty() && response_.skipped() == 0)
+      return call_.End(failure_);
+
     if (next_ < end_) {
       response_.mutable_cursor()->set_partition(letters_.partition);
       response_.mutable_cursor()->set_offset(next_);
@@ -242,6 +407,9 @@ class RedriveStep : public std::enable_shared_from_this<RedriveStep> {
   const std::string group_ = base::UnescapeName(request_.group());
   const std::shared_ptr<const cluster::MetadataView> view_ = context_.node.metadata();
   std::set<Place> targets_;  // the queue's partitions
+  const int64_t claim_ = (static_cast<int64_t>(context_.node.id().value()) << kClaimCounterBits) +
+                         coordinators_.share_agents().NewId();
+  bool has_claim_ = false;
 
   groups::SharePartition letters_;
   int64_t partitions_ = 0;  // of the dead-letter topic
@@ -252,8 +420,13 @@ class RedriveStep : public std::enable_shared_from_this<RedriveStep> {
   int64_t end_ = 0;
   size_t read_bytes_ = 0;
 
-  std::map<Place, log::BatchBuilder> batches_;
-  bool is_batch_full_ = false;
+  std::vector<SelectedLetter> selected_;
+  uint64_t jobs_ = 0;  // of those, without the skipped ones
+  std::map<Place, Letters> by_target_;
+  size_t written_bytes_ = 0;
+
+  std::deque<Letters> batches_;                // the first one is being appended
+  absl::Status failure_;                       // of the first append that may succeed later
   std::shared_ptr<broker::Partition> target_;  // of the current append
 };
 

@@ -1,5 +1,6 @@
-// One step of a redrive: reads some dead letters, appends their jobs, and then has the coordinator
-// remember those letters. In this order, an interruption loses no job.
+// One step of a redrive: claims the queue's dead letters, reads some, appends their jobs, and then
+// has the coordinator remember the letters of those that were appended, even if others have failed.
+// In this order, an interruption loses no job, and only a failover or a crash repeats one.
 #pragma once
 
 #include "cairn/v1/queues.pb.h"

@@ -1,0 +1,52 @@
+#include "groups/share/delivery_time.h"
+
+#include <algorithm>
+#include <cmath>
+#include <string>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "absl/time/time.h"
+#include "base/strings.h"
+
+namespace cairn::groups {
+namespace {
+
+// Far beyond the longest delay, and small enough for sums.
+constexpr double kLatestDeliveryMs = 0x1p61;
+// Bounds the work for a header that is no time.
+constexpr size_t kMaxDeliveryTimeBytes = 128;
+
+std::optional<double> ReadMilliseconds(std::string_view text) {
+  double time_ms = 0;
+  const bool is_decimal = text.find_first_not_of("+-.0123456789Ee") == std::string_view::npos;
+  if (!is_decimal || !absl::SimpleAtod(base::AbslView(text), &time_ms)) return std::nullopt;
+  return time_ms;
+}
+
+std::optional<double> ReadRfc3339(std::string text) {
+  // The RFC allows a space between the date and the time.
+  constexpr size_t kDateBytes = 10;
+  if (text.size() <= kDateBytes || !absl::ascii_isdigit(static_cast<unsigned char>(text.front())))
+    return std::nullopt;
+  if (text[kDateBytes] == ' ') text[kDateBytes] = 'T';
+
+  absl::Time time;
+  if (!absl::ParseTime(absl::RFC3339_full, text, &time, nullptr)) return std::nullopt;
+  const absl::Duration since = absl::Ceil(time - absl::UnixEpoch(), absl::Milliseconds(1));
+  return static_cast<double>(absl::ToInt64Milliseconds(since));
+}
+
+}  // namespace
+
+std::optional<int64_t> ParseDeliveryTime(std::string_view text) {
+  text = base::Trim(text);
+  if (text.size() > kMaxDeliveryTimeBytes) return std::nullopt;
+
+  std::optional<double> time_ms = ReadMilliseconds(text);
+  if (!time_ms) time_ms = ReadRfc3339(std::string(text));
+  if (!time_ms) return std::nullopt;
+  return static_cast<int64_t>(std::clamp(std::ceil(*time_ms), 0.0, kLatestDeliveryMs));
+}
+
+}  // namespace cairn::groups

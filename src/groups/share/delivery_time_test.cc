@@ -1,0 +1,35 @@
+#include "groups/share/delivery_time.h"
+
+#include <gtest/gtest.h>
+
+#include "groups/share/acknowledgement.h"
+
+namespace cairn::groups {
+namespace {
+
+constexpr int64_t kExampleMs = 1'795'341'600'000;
+
+TEST(DeliveryTimeTest, AcceptsTheFormsThatLanguagesPrint) {
+  for (const char* text : {"1795341600000", " +1795341600000\n", "1795341600000.0", "1.7953416E12",
+                           "2026-11-22T10:00:00Z", "2026-11-22t10:00:00z",
+                           "2026-11-22 11:00:00+01:00", "2026-11-22T05:00:00.000-05:00"}) {
+    EXPECT_EQ(ParseDeliveryTime(text), kExampleMs) << text;
+  }
+}
+
+TEST(DeliveryTimeTest, IsNeverEarly) {
+  EXPECT_EQ(ParseDeliveryTime("1795341600000.25"), kExampleMs + 1);
+  EXPECT_EQ(ParseDeliveryTime("2026-11-22T10:00:00.000001Z"), kExampleMs + 1);
+  EXPECT_GT(ParseDeliveryTime("99999999999999999999999"), kExampleMs + kMaxScheduleMs);
+  EXPECT_EQ(ParseDeliveryTime("-5"), 0);
+}
+
+TEST(DeliveryTimeTest, GuessesNoTimeZoneOrUnit) {
+  for (const char* text : {"", "soon", "nan", "inf", "0x10", "1h", "2026-11-22",
+                           "2026-11-22T10:00:00", "infinite-future"}) {
+    EXPECT_EQ(ParseDeliveryTime(text), std::nullopt) << text;
+  }
+}
+
+}  // namespace
+}  // namespace cairn::groups
