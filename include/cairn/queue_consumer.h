@@ -39,6 +39,7 @@ struct QueueStatus {
   bool discards_failed = false;
   bool paused = false;
   bool may_have_more = false;  // the wait has ended before it was clear that no job is available
+  bool created = false;  // a request of this consumer has created the queue. Needs nodes of 0.7
 };
 
 // A record that is locked for this worker. Its lock is renewed in the background. A job that is

@@ -216,6 +216,7 @@ void Brokers::RefreshIfOlder(const std::string& topic, Clock::duration age) {
   {
     base::MutexLock lock(mutex_);
     Topic& known = topics_[topic];
+    if (known.is_unanswered) age = std::min<Clock::duration>(age, kMinAge);
     if (stopped_ || known.asking || known.learned_at > Clock::now() - age) return;
     known.asking = true;
   }
@@ -266,6 +267,7 @@ void Brokers::OnAnswered(const std::string& topic, const std::string& address,
   base::MutexLock lock(mutex_);
   Topic& known = topics_[topic];
   known.asking = false;
+  known.is_unanswered = !status.ok() && IsTransient(status);
   known.learned_at = Clock::now();  // a failure, too: not asked again at once
   asking_.erase(context);
 }
@@ -273,6 +275,14 @@ void Brokers::OnAnswered(const std::string& topic, const std::string& address,
 size_t Brokers::count() const {
   base::MutexLock lock(mutex_);
   return nodes_.size();
+}
+
+std::vector<std::string> Brokers::Addresses() const {
+  const base::MutexLock lock(mutex_);
+  std::vector<std::string> addresses;
+  addresses.reserve(nodes_.size());
+  for (const Node& node : nodes_) addresses.push_back(node.address);
+  return addresses;
 }
 
 void Brokers::Stop() {

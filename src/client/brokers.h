@@ -70,11 +70,14 @@ class Brokers {
   void Worked(const std::string& address);
 
   void Learn(const std::string& topic, const v1::DescribeTopicResponse& response);
-  // Asks for the topic again when what is known is older than `age`. One question at a time.
+  // Asks for the topic again when what is known is older than `age`, or soon after a question that
+  // no node has answered. One question at a time.
   void RefreshIfOlder(const std::string& topic, Clock::duration age);
 
   // How many there are to try, and their addresses as one text for messages.
   size_t count() const;
+  // The seeds, and then the nodes that were discovered.
+  std::vector<std::string> Addresses() const;
 
   // Ends what runs in the background; before the end. Blocking, briefly.
   void Stop();
@@ -98,6 +101,7 @@ class Brokers {
     std::map<int32_t, Partition> partitions;
     Clock::time_point learned_at = Clock::time_point::min();
     bool asking = false;
+    bool is_unanswered = false;  // the last question has failed for a transient reason
   };
 
   void NoteFailure(const std::string& address, const std::string& topic, int32_t partition,

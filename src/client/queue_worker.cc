@@ -62,21 +62,30 @@ absl::StatusOr<v1::ReceiveResponse> QueueWorker::Receive(int32_t max_jobs, int64
       std::min<int64_t>(kMaxReceiveWaitMs, client_->impl().options().timeout_ms / 2);
   const Clock::time_point began = Clock::now();
   for (int64_t left_ms = std::max<int64_t>(wait_ms, 0);;) {
-    if (!options_.topics.empty())
-      client_->impl().brokers().RefreshIfOlder(options_.topics.front(), kDiscoveryAge);
+    DiscoverNodes();
     request.set_wait_ms(static_cast<int32_t>(std::min(left_ms, longest_ms)));
     auto response = AskAnyNode(client_->impl(), &v1::Queues::Stub::Receive, request);
-    if (response.ok()) NoteStatus(*response);
+    if (response.ok()) {
+      NoteStatus(*response);
+      // The node may have been starting at the first attempt.
+      DiscoverNodes();
+    }
     if (!response.ok() || !response->jobs().empty() || left_ms <= longest_ms) return response;
     left_ms = std::max<int64_t>(wait_ms - (Clock::now() - began) / std::chrono::milliseconds(1), 0);
   }
 }
 
+void QueueWorker::DiscoverNodes() const {
+  if (options_.topics.empty()) return;
+  client_->impl().brokers().RefreshIfOlder(options_.topics.front(), kDiscoveryAge);
+}
+
 void QueueWorker::NoteStatus(const v1::ReceiveResponse& response) {
   const v1::QueueRules& rules = response.rules();
   const base::MutexLock guard(mutex_);
-  status_ = {rules.delivery_limit(), rules.dead_letter_topic(), rules.discards_failed(),
-             rules.paused(), response.may_have_more()};
+  status_ = {rules.delivery_limit(),   rules.dead_letter_topic(),
+             rules.discards_failed(),  rules.paused(),
+             response.may_have_more(), status_.created || response.created()};
   allows_renewals_ = rules.allows_renewals();
 }
 
@@ -193,6 +202,7 @@ std::optional<std::vector<QueueWorker::Due>> QueueWorker::AwaitDue() {
 
 void QueueWorker::Maintain() {
   while (auto requests = AwaitDue()) {
+    DiscoverNodes();
     for (auto& [request, locks] : *requests) {
       const Clock::time_point sent = Clock::now();
       // After a failure the locks may expire, which each job's acknowledgement then reports.

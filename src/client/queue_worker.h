@@ -52,6 +52,8 @@ class QueueWorker {
   };
 
   absl::StatusOr<v1::AcknowledgeResponse> Send(v1::AcknowledgeRequest request) const;
+  // In the background, unless the last answer is recent.
+  void DiscoverNodes() const;
   void NoteStatus(const v1::ReceiveResponse& response);
   void Maintain();
   // Waits for the next renewals and releases. Nullopt: the worker ends.
