@@ -26,6 +26,27 @@ constexpr auto kJobCheckInterval = std::chrono::milliseconds(50);
 // Between SIGTERM and SIGKILL, at the time limit.
 constexpr auto kJobGracePeriod = std::chrono::seconds(5);
 
+// A second shell signals the job's processes, so that this also happens if the worker dies. It
+// reads "TERM" or "KILL" from a pipe that only the worker can write; the end of the pipe means
+// "KILL". Programs such as timeout(1) have process groups of their own, which only /proc reveals.
+constexpr std::string_view kJobWatchdog = R"sh(
+trap '' TERM
+signal_session() {
+  signal=$1 found=
+  kill -s "$signal" -- "-$session"
+  read -r own rest </proc/self/stat && [ "$own" = $$ ] || return
+  for file in /proc/[0-9]*/stat; do
+    read -r line <"$file" || continue
+    set -- ${line##*) }
+    [ "$4" = "$session" ] && [ "$3" != "$session" ] && [ "$1" != Z ] || continue
+    kill -s "$signal" "${line%% *}" && found=yes
+  done
+  [ -n "$found" ]
+} 2>/dev/null
+while read -r order && [ "$order" = TERM ]; do signal_session TERM; done
+for round in 1 2 3 4 5 6 7 8 9 10; do signal_session KILL || break; done
+)sh";
+
 // Returns 0 or an errno value.
 int SpawnJobShell(std::string& command, int input, char* const* environment, pid_t& child) {
   posix_spawn_file_actions_t files;
@@ -61,7 +82,14 @@ int AwaitJobChild(pid_t child, int options = 0) {
   return info.si_code == CLD_EXITED ? info.si_status : kExitOfSignals + info.si_status;
 }
 
-JobExit SuperviseJob(pid_t child, const Job& job, int64_t limit_ms) {
+// If the watchdog cannot be reached, only the shell's own process group gets the signal.
+void SignalJob(pid_t child, int watchdog_input, int signal) {
+  const std::string_view order = signal == SIGTERM ? "TERM\n" : "KILL\n";
+  const bool is_ordered = write(watchdog_input, order.data(), order.size()) == std::ssize(order);
+  if (!is_ordered || signal == SIGKILL) kill(-child, signal);
+}
+
+JobExit SuperviseJob(pid_t child, int watchdog_input, const Job& job, int64_t limit_ms) {
   using Cause = JobExit::Cause;
   auto ended = std::async(std::launch::async, AwaitJobChild, child, WNOWAIT);
   const auto limit = std::chrono::steady_clock::now() + std::chrono::milliseconds(limit_ms);
@@ -73,26 +101,27 @@ JobExit SuperviseJob(pid_t child, const Job& job, int64_t limit_ms) {
     }
     const auto now = std::chrono::steady_clock::now();
     if (limit_ms == 0 || now < limit) continue;
-    if (std::exchange(cause, Cause::kTimeLimit) == Cause::kOwn) kill(-child, SIGTERM);
+    if (std::exchange(cause, Cause::kTimeLimit) == Cause::kOwn)
+      SignalJob(child, watchdog_input, SIGTERM);
     if (now > limit + kJobGracePeriod) break;
   }
-  if (cause != Cause::kOwn) kill(-child, SIGKILL);
+  if (cause != Cause::kOwn) SignalJob(child, watchdog_input, SIGKILL);
   return {cause, ended.get()};
 }
 
-// A second shell reads a pipe that only this process can write. If that closes, it kills the job.
 absl::StatusOr<JobExit> SuperviseWithWatchdog(pid_t child, const Job& job, int64_t limit_ms) {
   std::array<int, 2> ends{};
   if (pipe2(ends.data(), O_CLOEXEC) != 0) return absl::ErrnoToStatus(errno, "cannot create a pipe");
   const absl::Cleanup closes = [&ends] {
     for (const int end : ends) close(end);
   };
-  std::string script = base::StrCat("trap '' TERM; read line; kill -9 -", child);
+  std::string script = base::StrCat("session=", child, kJobWatchdog);
   pid_t watchdog = 0;
   if (const int error = SpawnJobShell(script, ends[0], environ, watchdog); error != 0)
     return absl::ErrnoToStatus(error, "cannot start /bin/sh");
-  const JobExit result = SuperviseJob(child, job, limit_ms);
-  kill(watchdog, SIGKILL);
+  const JobExit result = SuperviseJob(child, ends[1], job, limit_ms);
+  // Otherwise it ends when it has killed the job's processes.
+  if (result.cause == JobExit::Cause::kOwn) kill(watchdog, SIGKILL);
   AwaitJobChild(watchdog);
   return result;
 }

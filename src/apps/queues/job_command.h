@@ -17,9 +17,9 @@ struct JobExit {
 };
 
 // Runs `command` with /bin/sh in a session of its own, which a terminal's signals do not reach. It
-// gets `input` on stdin, and the job's position and delivery count in its environment. Its process
-// group is killed after `limit_ms` (0: never), without the job's lock, at a second interrupt, or
-// if this process dies. Any thread. Errors: the shell could not be started.
+// gets `input` on stdin, and the job's position and delivery count in its environment. All
+// processes of that session are killed after `limit_ms` (0: never), without the job's lock, at a
+// second interrupt, or if this process dies. Any thread. Errors: the shell could not be started.
 absl::StatusOr<JobExit> RunJobCommand(std::string command, const Job& job, std::string_view input,
                                       int64_t limit_ms);
 
