@@ -1,6 +1,7 @@
 #include "decoding/avro_schema.h"
 
 #include <algorithm>
+#include <cmath>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -8,7 +9,9 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/str_replace.h"
 #include "base/json.h"
+#include "base/json_bytes.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "decoding/schema_json.h"
@@ -269,11 +272,203 @@ absl::StatusOr<size_t> ReadIndex(ByteReader& bytes, size_t count, std::string_vi
 
 // Floating point numbers are little-endian, like this machine.
 template <typename Real>
-absl::Status WriteReal(ByteReader& bytes, JsonText& out) {
+absl::StatusOr<Real> TakeReal(ByteReader& bytes) {
   CAIRN_ASSIGN_OR_RETURN(const std::string_view bits, bytes.Take(sizeof(Real)));
   Real value = 0;
   bits.copy(reinterpret_cast<char*>(&value), sizeof(value));
-  return out.Real(value);
+  return value;
+}
+
+template <typename Real, typename Printed = Real>
+absl::Status WriteReal(ByteReader& bytes, JsonText& out) {
+  CAIRN_ASSIGN_OR_RETURN(const Real value, TakeReal<Real>(bytes));
+  return out.Real(static_cast<Printed>(value));
+}
+
+bool IsAvroReal(const AvroType* type) {
+  return type->kind == Kind::kFloat || type->kind == Kind::kDouble;
+}
+
+bool IsAvroNumber(const AvroType* type) {
+  return IsAvroReal(type) || type->kind == Kind::kInt || type->kind == Kind::kLong;
+}
+
+bool IsNumberUnion(const AvroType& type) {
+  return type.kind == Kind::kUnion && std::ranges::count_if(type.of, IsAvroNumber) > 1;
+}
+
+// Whether the value that `bytes` begins with is an object whose first member could be taken for a
+// wrapped branch of the union.
+bool LooksWrapped(const AvroType& object, const AvroType& of_union, ByteReader bytes) {
+  std::string_view name;
+  if (object.kind == Kind::kRecord && object.names.size() == 1) name = object.names.front();
+  if (object.kind == Kind::kMap) {
+    const int64_t count = bytes.ZigZag().value_or(0);
+    if (count != 1 && (count != -1 || !bytes.ZigZag().ok())) return false;
+    name = TakeSized(bytes).value_or("");
+  }
+  const auto named = std::ranges::find(of_union.of, name, &AvroType::name);
+  if (named == of_union.of.end() || !MayBeWrapped(**named, of_union)) return false;
+
+  const auto shape_of = [](const AvroType* type) {
+    return IsAvroReal(type) ? '"' : AvroJsonShape(*type);
+  };
+  const AvroType* const member = object.of.front();
+  return member->kind == Kind::kUnion || shape_of(member) == shape_of(*named);
+}
+
+// Whether the value that `bytes` begins with is printed as {"TYPE":VALUE}.
+bool NeedsWrapping(const AvroType& branch, const AvroType& of_union, ByteReader bytes) {
+  if (IsWrappedBranch(branch, of_union)) return true;
+  if (branch.kind == Kind::kMap || branch.kind == Kind::kRecord)
+    return LooksWrapped(branch, of_union, bytes);
+  if (!IsAvroReal(&branch) || !MayBeWrapped(branch, of_union)) return false;
+  return branch.kind == Kind::kFloat ? !std::isfinite(TakeReal<float>(bytes).value_or(0))
+                                     : !std::isfinite(TakeReal<double>(bytes).value_or(0));
+}
+
+// Writes one record as JSON.
+class AvroReader {
+ public:
+  // Without `branches`, it does not track its position.
+  AvroReader(ByteReader& bytes, JsonText& out, AvroBranches* branches)
+      : bytes_(bytes), out_(out), branches_(branches) {}
+
+  absl::Status Read(const AvroType& type);
+
+ private:
+  absl::Status ReadItems(const AvroType& type);
+  absl::Status ReadUnion(const AvroType& type);
+  // `name` is the value's step in a JSON pointer.
+  absl::Status ReadMember(std::string_view name, const AvroType& type);
+  void NoteBranch(const AvroType& branch);
+
+  ByteReader& bytes_;
+  JsonText& out_;
+  AvroBranches* const branches_;
+  std::string pointer_;  // of the current value (RFC 6901)
+};
+
+absl::Status AvroReader::Read(const AvroType& type) {
+  switch (type.kind) {
+    case Kind::kNull:
+      return out_.Null();
+    case Kind::kBoolean: {
+      CAIRN_ASSIGN_OR_RETURN(const uint64_t value, bytes_.BigEndian(1));
+      if (value > 1)
+        return absl::InvalidArgumentError("it contains a boolean that is neither 0 nor 1");
+      return out_.Bool(value == 1);
+    }
+    case Kind::kInt:
+    case Kind::kLong: {
+      CAIRN_ASSIGN_OR_RETURN(const int64_t value, bytes_.ZigZag());
+      if (type.kind == Kind::kInt && value != static_cast<int32_t>(value)) {
+        return absl::InvalidArgumentError("it contains an int of more than 32 bits");
+      }
+      const auto time =
+          type.time ? TimeText(type.time->unit * value, type.time->form) : std::nullopt;
+      return time ? out_.Text(*time) : out_.Integer(value);
+    }
+    case Kind::kFloat:
+      return WriteReal<float>(bytes_, out_);
+    case Kind::kDouble:
+      return WriteReal<double>(bytes_, out_);
+    case Kind::kBytes: {
+      CAIRN_ASSIGN_OR_RETURN(const std::string_view value, TakeSized(bytes_));
+      return WriteBytes(value, type, out_);
+    }
+    case Kind::kFixed: {
+      CAIRN_ASSIGN_OR_RETURN(const std::string_view value, bytes_.Take(type.size));
+      return WriteBytes(value, type, out_);
+    }
+    case Kind::kString: {
+      CAIRN_ASSIGN_OR_RETURN(const std::string_view value, TakeSized(bytes_));
+      return out_.Text(value);
+    }
+    case Kind::kEnum: {
+      CAIRN_ASSIGN_OR_RETURN(const size_t index, ReadIndex(bytes_, type.names.size(), "symbol"));
+      return out_.Text(type.names[index]);
+    }
+    case Kind::kUnion:
+      return ReadUnion(type);
+    case Kind::kArray:
+    case Kind::kMap:
+      return ReadItems(type);
+    case Kind::kRecord:
+      break;
+  }
+  CAIRN_RETURN_IF_ERROR(out_.Begin('{'));
+  for (size_t i = 0; i < type.of.size(); ++i) {
+    CAIRN_RETURN_IF_ERROR(out_.Key(type.names[i]));
+    CAIRN_RETURN_IF_ERROR(ReadMember(type.names[i], *type.of[i]));
+  }
+  out_.End();
+  return absl::OkStatus();
+}
+
+// Items come in blocks, each preceded by its count, up to an empty block. A negative count is
+// followed by the size of the block.
+absl::Status AvroReader::ReadItems(const AvroType& type) {
+  CAIRN_RETURN_IF_ERROR(out_.Begin(type.kind == Kind::kMap ? '{' : '['));
+  size_t index = 0;
+  while (true) {
+    CAIRN_ASSIGN_OR_RETURN(const int64_t said, bytes_.ZigZag());
+    if (said == 0) break;
+    if (said < 0) CAIRN_RETURN_IF_ERROR(bytes_.ZigZag().status());
+    const uint64_t count =
+        said < 0 ? ~static_cast<uint64_t>(said) + 1 : static_cast<uint64_t>(said);
+    for (uint64_t i = 0; i < count; ++i) {
+      if (type.kind == Kind::kMap) {
+        CAIRN_ASSIGN_OR_RETURN(const std::string_view key, TakeSized(bytes_));
+        CAIRN_RETURN_IF_ERROR(out_.Key(key));
+        CAIRN_RETURN_IF_ERROR(ReadMember(key, *type.of.front()));
+      } else {
+        CAIRN_RETURN_IF_ERROR(
+            ReadMember(branches_ == nullptr ? "" : base::StrCat(index), *type.of.front()));
+        ++index;
+      }
+    }
+  }
+  out_.End();
+  return absl::OkStatus();
+}
+
+absl::Status AvroReader::ReadUnion(const AvroType& type) {
+  CAIRN_ASSIGN_OR_RETURN(const size_t index, ReadIndex(bytes_, type.of.size(), "branch"));
+  const AvroType& branch = *type.of[index];
+  if (NeedsWrapping(branch, type, bytes_))
+    return out_.Wrap(branch.name, [&] { return ReadMember(branch.name, branch); });
+  if (!IsAvroNumber(&branch) || !IsNumberUnion(type)) return Read(branch);
+
+  NoteBranch(branch);
+  // A bare number is read as a double, for which the shortest form of a float is another number.
+  const bool widens = branch.kind == Kind::kFloat &&
+                      std::ranges::count(type.of, Kind::kDouble, &AvroType::kind) > 0;
+  return widens ? WriteReal<float, double>(bytes_, out_) : Read(branch);
+}
+
+absl::Status AvroReader::ReadMember(std::string_view name, const AvroType& type) {
+  if (branches_ == nullptr) return Read(type);
+  const size_t before = pointer_.size();
+  pointer_ += '/';
+  pointer_ += absl::StrReplaceAll(base::AbslView(name), {{"~", "~0"}, {"/", "~1"}});
+  absl::Status status = Read(type);
+  pointer_.resize(before);
+  return status;
+}
+
+void AvroReader::NoteBranch(const AvroType& branch) {
+  if (branches_ == nullptr) return;
+  std::string& json = branches_->json;
+  if (json.size() + pointer_.size() > kMaxDecodedBytes) {
+    branches_->is_complete = false;
+    return;
+  }
+
+  json += json.empty() ? '{' : ',';
+  // Its steps were written as keys, so they are UTF-8.
+  if (!base::AppendJsonText(pointer_, json)) branches_->is_complete = false;
+  json += base::StrCat(":\"", branch.name, "\"");
 }
 
 }  // namespace
@@ -282,6 +477,16 @@ bool IsWrappedBranch(const AvroType& branch, const AvroType& of_union) {
   const char shape = AvroJsonShape(branch);
   const auto same_shape = [shape](const AvroType* other) { return AvroJsonShape(*other) == shape; };
   return shape != '\0' && std::ranges::count_if(of_union.of, same_shape) > 1;
+}
+
+bool MayBeWrapped(const AvroType& branch, const AvroType& of_union) {
+  if (IsWrappedBranch(branch, of_union)) return true;
+  const auto texts = std::ranges::count_if(
+      of_union.of, [](const AvroType* other) { return AvroJsonShape(*other) == '"'; });
+  if (IsAvroReal(&branch)) return texts > 0;
+  const bool wraps_others =
+      texts > 1 || (texts > 0 && std::ranges::any_of(of_union.of, IsAvroReal));
+  return AvroJsonShape(branch) == '{' && wraps_others;
 }
 
 absl::StatusOr<AvroSchema> AvroSchema::Parse(std::string_view json,
@@ -295,6 +500,7 @@ absl::StatusOr<AvroSchema> AvroSchema::Parse(std::string_view json,
   };
   for (const std::string& reference : references) CAIRN_RETURN_IF_ERROR(parse(reference).status());
   CAIRN_ASSIGN_OR_RETURN(schema.root_, parse(json));
+  schema.has_number_unions_ = std::ranges::any_of(schema.types_, IsNumberUnion);
   return schema;
 }
 
@@ -312,86 +518,10 @@ uint64_t AvroSchema::Fingerprint() const {
   return crc;
 }
 
-absl::Status AvroSchema::Read(const AvroType& type, ByteReader& bytes, JsonText& out) {
-  switch (type.kind) {
-    case Kind::kNull:
-      return out.Null();
-    case Kind::kBoolean: {
-      CAIRN_ASSIGN_OR_RETURN(const uint64_t value, bytes.BigEndian(1));
-      if (value > 1)
-        return absl::InvalidArgumentError("it contains a boolean that is neither 0 nor 1");
-      return out.Bool(value == 1);
-    }
-    case Kind::kInt:
-    case Kind::kLong: {
-      CAIRN_ASSIGN_OR_RETURN(const int64_t value, bytes.ZigZag());
-      if (type.kind == Kind::kInt && value != static_cast<int32_t>(value)) {
-        return absl::InvalidArgumentError("it contains an int of more than 32 bits");
-      }
-      const auto time =
-          type.time ? TimeText(type.time->unit * value, type.time->form) : std::nullopt;
-      return time ? out.Text(*time) : out.Integer(value);
-    }
-    case Kind::kFloat:
-      return WriteReal<float>(bytes, out);
-    case Kind::kDouble:
-      return WriteReal<double>(bytes, out);
-    case Kind::kBytes: {
-      CAIRN_ASSIGN_OR_RETURN(const std::string_view value, TakeSized(bytes));
-      return WriteBytes(value, type, out);
-    }
-    case Kind::kFixed: {
-      CAIRN_ASSIGN_OR_RETURN(const std::string_view value, bytes.Take(type.size));
-      return WriteBytes(value, type, out);
-    }
-    case Kind::kString: {
-      CAIRN_ASSIGN_OR_RETURN(const std::string_view value, TakeSized(bytes));
-      return out.Text(value);
-    }
-    case Kind::kEnum: {
-      CAIRN_ASSIGN_OR_RETURN(const size_t index, ReadIndex(bytes, type.names.size(), "symbol"));
-      return out.Text(type.names[index]);
-    }
-    case Kind::kUnion: {
-      CAIRN_ASSIGN_OR_RETURN(const size_t index, ReadIndex(bytes, type.of.size(), "branch"));
-      const AvroType& branch = *type.of[index];
-      const auto read = [&] { return Read(branch, bytes, out); };
-      return IsWrappedBranch(branch, type) ? out.Wrap(branch.name, read) : read();
-    }
-    case Kind::kArray:
-    case Kind::kMap:
-      return ReadItems(type, bytes, out);
-    case Kind::kRecord:
-      break;
-  }
-  CAIRN_RETURN_IF_ERROR(out.Begin('{'));
-  for (size_t i = 0; i < type.of.size(); ++i) {
-    CAIRN_RETURN_IF_ERROR(out.Key(type.names[i]));
-    CAIRN_RETURN_IF_ERROR(Read(*type.of[i], bytes, out));
-  }
-  out.End();
-  return absl::OkStatus();
-}
-
-// Items come in blocks, each preceded by its count, up to an empty block. A negative count is
-// followed by the size of the block.
-absl::Status AvroSchema::ReadItems(const AvroType& type, ByteReader& bytes, JsonText& out) {
-  CAIRN_RETURN_IF_ERROR(out.Begin(type.kind == Kind::kMap ? '{' : '['));
-  while (true) {
-    CAIRN_ASSIGN_OR_RETURN(const int64_t said, bytes.ZigZag());
-    if (said == 0) break;
-    if (said < 0) CAIRN_RETURN_IF_ERROR(bytes.ZigZag().status());
-    const uint64_t count =
-        said < 0 ? ~static_cast<uint64_t>(said) + 1 : static_cast<uint64_t>(said);
-    for (uint64_t i = 0; i < count; ++i) {
-      if (type.kind == Kind::kMap) {
-        CAIRN_ASSIGN_OR_RETURN(const std::string_view key, TakeSized(bytes));
-        CAIRN_RETURN_IF_ERROR(out.Key(key));
-      }
-      CAIRN_RETURN_IF_ERROR(Read(*type.of.front(), bytes, out));
-    }
-  }
-  out.End();
+absl::Status AvroSchema::Decode(ByteReader& bytes, JsonText& out, AvroBranches* branches) const {
+  AvroReader reader(bytes, out, has_number_unions_ ? branches : nullptr);
+  CAIRN_RETURN_IF_ERROR(reader.Read(*root_));
+  if (branches != nullptr && !branches->json.empty()) branches->json += '}';
   return absl::OkStatus();
 }
 

@@ -67,6 +67,15 @@ struct AvroType {
 // Whether the JSON of a union's branch is {"TYPE":VALUE}, because another branch could look the
 // same.
 bool IsWrappedBranch(const AvroType& branch, const AvroType& of_union);
+// Also true for a branch that is wrapped only for the values that could be mistaken: "NaN" beside a
+// string, and an object that looks like another wrapped branch.
+bool MayBeWrapped(const AvroType& branch, const AvroType& of_union);
+
+// The types of the bare numbers whose unions have several numeric branches.
+struct AvroBranches {
+  std::string json;         // an object such as {"/items/0/price":"long"}; "" without any
+  bool is_complete = true;  // false if that would exceed kMaxDecodedBytes
+};
 
 // Immutable; any thread.
 class AvroSchema {
@@ -85,14 +94,12 @@ class AvroSchema {
   // Writes the next record of `bytes` to `out`. The value of a union is wrapped as {"TYPE":VALUE}
   // only if another branch could look the same. Decimals, dates and times become strings, and bytes
   // base64. Errors: INVALID_ARGUMENT when the bytes do not fit; those of JsonText.
-  absl::Status Decode(ByteReader& bytes, JsonText& out) const { return Read(*root_, bytes, out); }
+  absl::Status Decode(ByteReader& bytes, JsonText& out, AvroBranches* branches = nullptr) const;
 
  private:
-  static absl::Status Read(const AvroType& type, ByteReader& bytes, JsonText& out);
-  static absl::Status ReadItems(const AvroType& type, ByteReader& bytes, JsonText& out);
-
   std::deque<AvroType> types_;  // which refer to each other
   const AvroType* root_ = nullptr;
+  bool has_number_unions_ = false;
 };
 
 }  // namespace cairn::decoding

@@ -96,6 +96,10 @@ absl::StatusOr<ProtobufSchema> ProtobufSchema::ParseSources(const std::vector<Na
   return schema;
 }
 
+const pb::Descriptor* ProtobufSchema::FindMessage(const std::string& name) const {
+  return pool_->FindMessageTypeByName(name);
+}
+
 const pb::Descriptor* ProtobufSchema::Find(const std::vector<int64_t>& path) const {
   const pb::Descriptor* found = path.empty() ? message_ : nullptr;
   for (const int64_t index : path) {
@@ -120,6 +124,8 @@ DecodedRecord ProtobufSchema::Decode(std::string_view bytes,
     return {.json = "", .note = base::StrCat("it is not a valid ", type->full_name(), " message")};
   }
   DecodedRecord result;
+  result.message = type->full_name();
+  result.is_first_message = type == message_;
   if (named_ && type != message_) {
     result.note = base::StrCat("its prefix selects ", type->full_name(), " instead of ",
                                message_->full_name());
@@ -130,13 +136,19 @@ DecodedRecord ProtobufSchema::Decode(std::string_view bytes,
     if (known_bytes == 0) {
       return {.json = "", .note = base::StrCat("it has no field of ", type->full_name())};
     }
+    result.is_incomplete = true;
     result.note +=
         base::StrCat(result.note.empty() ? "" : "; ", all_bytes - known_bytes, " of its ",
                      bytes.size(), " bytes are fields that ", type->full_name(), " does not have");
   }
   JsonText json;
-  if (const absl::Status written = WriteProtobufJson(*message, json); !written.ok()) {
-    return {.json = "", .note = std::string(base::StdView(written.message()))};
+  const absl::StatusOr<JsonFidelity> written = WriteProtobufJson(*message, json);
+  if (!written.ok())
+    return {.json = "", .note = std::string(base::StdView(written.status().message()))};
+  if (*written == JsonFidelity::kIncomplete) {
+    result.is_incomplete = true;
+    result.note += base::StrCat(result.note.empty() ? "" : "; ",
+                                "a value of a well-known type has no exact JSON form");
   }
   result.json = base::WithoutSteering(json.text());
   return result;

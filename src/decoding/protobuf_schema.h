@@ -23,6 +23,12 @@ namespace cairn::decoding {
 struct DecodedRecord {
   std::string json;
   std::string note;
+  // What an encoder needs besides `json`.
+  std::string message = {};   // the full name of a Protobuf message
+  std::string branches = {};  // as AvroBranches::json
+  bool is_first_message = true;
+  bool is_incomplete = false;   // `json` lacks a part of the record
+  bool is_unreachable = false;  // `json` is "" only because the registry has not answered
 };
 
 // Immutable; any thread.
@@ -41,6 +47,9 @@ class ProtobufSchema {
   // `path` selects a message of the file, and then nested messages, by index. An empty path selects
   // the schema's message. If that was given by name, `path` refers to the file that declares it.
   DecodedRecord Decode(std::string_view bytes, const std::vector<int64_t>& path) const;
+
+  // By its full name. Null if there is none.
+  const google::protobuf::Descriptor* FindMessage(const std::string& name) const;
 
  private:
   ProtobufSchema();

@@ -41,7 +41,7 @@ RecordDecoder::RecordDecoder(SchemaSources sources, const std::string& topic)
 RecordDecoder::~RecordDecoder() = default;
 
 absl::StatusOr<std::shared_ptr<const RecordFormat>> RecordDecoder::Registered(
-    const base::SchemaTag& tag) const {
+    Part part, const base::SchemaTag& tag) const {
   const uint32_t id = tag.id;
   if (has_ids_ && !tag.is_guid()) {
     const base::MutexLock lock(mutex_);
@@ -53,24 +53,51 @@ absl::StatusOr<std::shared_ptr<const RecordFormat>> RecordDecoder::Registered(
     }
     if (known != registered_.end() && known->second != nullptr) return known->second;
   }
-  if (sources_.registry == nullptr || (!tag.is_guid() && id == 0)) return nullptr;
+  const bool is_possible = tag.is_guid() || (id > 0 && id <= INT32_MAX);
+  if (sources_.registry == nullptr || !is_possible) return nullptr;
+
+  using Origin = SchemaRegistry::Origin;
+  const bool is_likely = tag.is_guid() || IsLikelyId(id);
   if (sources_.registry->role() == SchemaRegistry::Role::kConfigured)
-    return sources_.registry->Find(tag);
-  if (!tag.is_guid() && !IsLikelyId(id)) return nullptr;
+    return sources_.registry->Find(
+        tag, part == Part::kKey && !is_likely ? Origin::kBinaryKey : Origin::kLikelyId);
+  if (!is_likely) return nullptr;
   auto found = sources_.registry->Find(tag);
   if (absl::IsNotFound(found.status())) return nullptr;
   return found;
 }
 
-std::optional<DecodedRecord> RecordDecoder::DecodeWithTag(std::string_view header,
+absl::Status RecordDecoder::FetchSchema(Part part, std::string_view bytes,
+                                        std::string_view header) const {
+  auto tag = base::SchemaTag::Read(header);
+  if (tag.empty()) {
+    tag = base::SchemaTag::Read(bytes);
+    // Otherwise the topic's own schema comes first.
+    const bool needs_registry = FormatOf(part) == nullptr || (!tag.is_guid() && IsLikelyId(tag.id));
+    if (tag.empty() || !needs_registry) return absl::OkStatus();
+  }
+
+  const absl::Status found = Registered(part, tag).status();
+  // A binary key may happen to name the schema of another user.
+  const bool is_answer = found.ok() || absl::IsNotFound(found) || absl::IsInvalidArgument(found) ||
+                         (absl::IsPermissionDenied(found) && part == Part::kKey);
+  if (is_answer) return absl::OkStatus();
+  return {found.code(),
+          base::StrCat("cannot fetch the registry schema ", tag.ToString(), ": ", found.message())};
+}
+
+std::optional<DecodedRecord> RecordDecoder::DecodeWithTag(Part part, std::string_view header,
                                                           std::string_view bytes) const {
   const auto tag = base::SchemaTag::Read(header.empty() ? bytes : header);
   if (header.empty() ? !tag.is_guid() : tag.empty()) return std::nullopt;
-  const auto registered = Registered(tag);
+  const auto registered = Registered(part, tag);
   const bool is_known = registered.ok() && *registered != nullptr;
+  const bool is_unreachable = absl::IsUnavailable(registered.status());
   // Other data may begin with the byte 1, too.
-  if (!is_known && (header.empty() || sources_.registry == nullptr)) return std::nullopt;
+  if (!is_known && !is_unreachable && (header.empty() || sources_.registry == nullptr))
+    return std::nullopt;
   DecodedRecord decoded;
+  decoded.is_unreachable = is_unreachable;
   if (is_known) {
     // The message indexes of Protobuf follow the tag.
     decoded = (*registered)->DecodeAfterId(base::StrCat(header, bytes).substr(tag.size_bytes));
@@ -83,32 +110,36 @@ std::optional<DecodedRecord> RecordDecoder::DecodeWithTag(std::string_view heade
   return decoded;
 }
 
-DecodedRecord RecordDecoder::Decode(const RecordFormat* format, std::string_view bytes,
+DecodedRecord RecordDecoder::Decode(Part part, std::string_view bytes,
                                     std::string_view header) const {
   if (!may_decode()) return {};
+  const RecordFormat* const format = FormatOf(part);
   std::optional<DecodedRecord> tagged;
-  if (!header.empty() || format == nullptr) tagged = DecodeWithTag(header, bytes);
+  if (!header.empty() || format == nullptr) tagged = DecodeWithTag(part, header, bytes);
   DecodedRecord decoded;
   if (tagged && (!tagged->json.empty() || format == nullptr)) {
     decoded = *std::move(tagged);
   } else if (const auto prefix = base::SchemaTag::Read(bytes); prefix.size_bytes == kIdBytes) {
-    decoded = DecodeWithId(prefix.id, format, bytes);
+    decoded = DecodeWithId(part, prefix.id, bytes);
   } else if (format != nullptr && !bytes.empty()) {
     decoded = format->Decode(bytes);
   }
-  if (sources_.hides_failures && decoded.json.empty()) return {};
+  if (sources_.hides_failures && decoded.json.empty() && !decoded.is_unreachable) return {};
+  if (sources_.notes_messages && !decoded.is_first_message)
+    decoded = WithNote(
+        decoded, base::StrCat("it is a ", decoded.message, ", which only --format json says"));
   if (sources_.on_note && !decoded.note.empty()) sources_.on_note(decoded);
   return decoded;
 }
 
 // Avro has no markers, so a record may fit its schema both with and without a prefix. The note
 // tells whenever the choice is a guess.
-DecodedRecord RecordDecoder::DecodeWithId(uint32_t id, const RecordFormat* format,
-                                          std::string_view bytes) const {
+DecodedRecord RecordDecoder::DecodeWithId(Part part, uint32_t id, std::string_view bytes) const {
+  const RecordFormat* const format = FormatOf(part);
   DecodedRecord plain = format != nullptr ? format->Decode(bytes) : DecodedRecord();
   if (!IsLikelyId(id) && !plain.json.empty()) return plain;
   const std::string schema = base::StrCat("registry schema ", id);
-  const auto registered = Registered(base::SchemaTag::OfId(id));
+  const auto registered = Registered(part, base::SchemaTag::OfId(id));
   DecodedRecord prefixed;
   if (registered.ok() && *registered != nullptr) {
     prefixed = (*registered)->DecodeAfterId(bytes.substr(kIdBytes));
@@ -131,6 +162,7 @@ DecodedRecord RecordDecoder::DecodeWithId(uint32_t id, const RecordFormat* forma
       return WithNote(prefixed, std::string(base::StdView(registered.status().message())));
     }
     if (!registered.ok()) {
+      prefixed.is_unreachable = absl::IsUnavailable(registered.status());
       prefixed.note = base::StrCat(schema, ": ", base::StdView(registered.status().message()));
     } else if (format != nullptr && prefixed.note != plain.note) {
       prefixed.note = base::StrCat("it names ", schema,

@@ -33,8 +33,11 @@ struct SchemaSources {
   std::shared_ptr<SchemaRegistry> registry = {};  // null: none. Decoders share its cache
   // Gets each decoded key or value that has a note, on the decoding thread. May be empty.
   std::function<void(const DecodedRecord&)> on_note = {};
-  // A record that cannot be decoded gets no note, as if it had no schema.
+  // A record that cannot be decoded gets no note, as if it had no schema, unless the registry
+  // is unreachable.
   bool hides_failures = false;
+  // A Protobuf message that is not the first of its schema gets a note with its name.
+  bool notes_messages = false;
 };
 
 // Thread-safe. The constructor reads the topic's files. A file in ids/ is read when a record names
@@ -52,22 +55,38 @@ class RecordDecoder {
   }
 
   // Both json and note are empty when there is no schema.
-  DecodedRecord Key(std::string_view bytes) const { return Decode(key_.get(), bytes); }
-  DecodedRecord Value(std::string_view bytes) const { return Decode(value_.get(), bytes); }
+  DecodedRecord Key(std::string_view bytes) const { return Decode(Part::kKey, bytes); }
+  DecodedRecord Value(std::string_view bytes) const { return Decode(Part::kValue, bytes); }
   // The same for a whole record, whose headers may name the schemas.
   template <typename Record>
   DecodedRecord KeyOf(const Record& record) const {
-    return record.key ? Decode(key_.get(), *record.key, LastHeader(record, base::kKeySchemaHeader))
+    return record.key ? Decode(Part::kKey, *record.key, LastHeader(record, base::kKeySchemaHeader))
                       : DecodedRecord();
   }
   template <typename Record>
   DecodedRecord ValueOf(const Record& record) const {
     return record.value
-               ? Decode(value_.get(), *record.value, LastHeader(record, base::kValueSchemaHeader))
+               ? Decode(Part::kValue, *record.value, LastHeader(record, base::kValueSchemaHeader))
                : DecodedRecord();
   }
 
+  // Fetches the schema that the key or value names, for callers that must not mistake an outage for
+  // a record without a schema. OK also if there is no such schema, or it is invalid. Errors:
+  // UNAVAILABLE; those of a registry that refuses this client.
+  template <typename Record>
+  absl::Status FetchKeySchema(const Record& record) const {
+    if (!record.key) return absl::OkStatus();
+    return FetchSchema(Part::kKey, *record.key, LastHeader(record, base::kKeySchemaHeader));
+  }
+  template <typename Record>
+  absl::Status FetchValueSchema(const Record& record) const {
+    if (!record.value) return absl::OkStatus();
+    return FetchSchema(Part::kValue, *record.value, LastHeader(record, base::kValueSchemaHeader));
+  }
+
  private:
+  enum class Part : uint8_t { kKey, kValue };
+
   template <typename Record>
   static std::string_view LastHeader(const Record& record, std::string_view name) {
     std::string_view value;
@@ -77,13 +96,18 @@ class RecordDecoder {
     return value;
   }
 
-  DecodedRecord Decode(const RecordFormat* format, std::string_view bytes,
-                       std::string_view header = {}) const;
+  const RecordFormat* FormatOf(Part part) const {
+    return (part == Part::kKey ? key_ : value_).get();
+  }
+  absl::Status FetchSchema(Part part, std::string_view bytes, std::string_view header) const;
+  DecodedRecord Decode(Part part, std::string_view bytes, std::string_view header = {}) const;
   // For a tag in a header, or a GUID as a prefix. nullopt: there is none, or no such schema.
-  std::optional<DecodedRecord> DecodeWithTag(std::string_view header, std::string_view bytes) const;
-  DecodedRecord DecodeWithId(uint32_t id, const RecordFormat* format, std::string_view bytes) const;
+  std::optional<DecodedRecord> DecodeWithTag(Part part, std::string_view header,
+                                             std::string_view bytes) const;
+  DecodedRecord DecodeWithId(Part part, uint32_t id, std::string_view bytes) const;
   // nullptr: there is no such file, and no registry. Errors: as SchemaRegistry::Find.
-  absl::StatusOr<std::shared_ptr<const RecordFormat>> Registered(const base::SchemaTag& tag) const;
+  absl::StatusOr<std::shared_ptr<const RecordFormat>> Registered(Part part,
+                                                                 const base::SchemaTag& tag) const;
 
   const SchemaSources sources_;
   std::unique_ptr<RecordFormat> key_;  // null: no file gives its format

@@ -10,6 +10,7 @@
 #include "base/text_encoding.h"
 #include "decoding/byte_reader.h"
 #include "decoding/json_text.h"
+#include "decoding/retyped_fields.h"
 #include "decoding/self_described.h"
 #include "env/files.h"
 #include "env/posix.h"
@@ -129,6 +130,17 @@ DecodedRecord RecordFormat::DecodeAfterId(std::string_view bytes) const {
   return guessed;
 }
 
+std::optional<std::string> RecordFormat::FindMisreadField(const RecordFormat& writer,
+                                                          const std::string& message) const {
+  if (avro_ && writer.avro_) return FindRetypedField(writer.avro_->root(), avro_->root());
+  if (!protobuf_ || !writer.protobuf_) return std::nullopt;
+
+  const auto* const written = writer.protobuf_->FindMessage(message);
+  const auto* const read = protobuf_->FindMessage(message);
+  if (written == nullptr || read == nullptr) return std::nullopt;
+  return FindRetypedField(*written, *read);
+}
+
 DecodedRecord RecordFormat::DecodeBody(std::string_view bytes) const {
   if (!error_.empty()) return {.json = "", .note = error_};
   if (kind_ == Kind::kProtobuf) return protobuf_->Decode(bytes, {});
@@ -138,14 +150,18 @@ DecodedRecord RecordFormat::DecodeBody(std::string_view bytes) const {
   }
   ByteReader reader(bytes);
   JsonText json;
-  absl::Status status = kind_ == Kind::kAvro   ? avro_->Decode(reader, json)
+  AvroBranches branches;
+  absl::Status status = kind_ == Kind::kAvro   ? avro_->Decode(reader, json, &branches)
                         : kind_ == Kind::kCbor ? DecodeCbor(reader, json)
                                                : DecodeMessagePack(reader, json);
   if (status.ok() && !reader.empty()) {
     status = absl::InvalidArgumentError(base::StrCat("it has ", reader.size(), " trailing bytes"));
   }
   if (!status.ok()) return Refused(status);
-  return {.json = std::move(json).Take(), .note = ""};
+  return {.json = std::move(json).Take(),
+          .note = "",
+          .branches = std::move(branches.json),
+          .is_incomplete = !branches.is_complete};
 }
 
 }  // namespace cairn::decoding

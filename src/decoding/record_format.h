@@ -37,6 +37,10 @@ class RecordFormat {
   // The bytes that follow a registry's schema ID.
   DecodedRecord DecodeAfterId(std::string_view bytes) const;
 
+  // As FindRetypedField, for JSON that `writer` has decoded. `message` is DecodedRecord::message.
+  std::optional<std::string> FindMisreadField(const RecordFormat& writer,
+                                              const std::string& message) const;
+
  private:
   absl::Status Load(std::string file, env::FileSystem& disk, const std::string& path);
   DecodedRecord DecodeBody(std::string_view bytes) const;

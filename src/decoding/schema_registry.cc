@@ -16,6 +16,7 @@ constexpr size_t kMaxSchemaReferences = 100;  // of one schema, including indire
 // The cache is emptied at these limits. Parsed schemas take several times the bytes of their text.
 constexpr size_t kMaxCachedSchemas = 2'000;
 constexpr size_t kMaxCachedSchemaBytes = 32 << 20;
+constexpr size_t kMaxCachedFailures = 10'000;
 
 }  // namespace
 
@@ -27,13 +28,14 @@ struct SchemaRegistry::Fetch {
   std::string type = {};  // of the last schema
 };
 
-std::shared_ptr<SchemaRegistry> SchemaRegistry::Open(const RegistryOptions& options) {
+std::shared_ptr<SchemaRegistry> SchemaRegistry::Open(const RegistryOptions& options,
+                                                     Misses misses) {
   if (options.url.empty()) return nullptr;
   return std::make_shared<SchemaRegistry>(
       [options](const std::string& path, int64_t timeout_ms) {
         return GetFromRegistry(options, path, timeout_ms);
       },
-      env::SystemClock());
+      env::SystemClock(), Role::kConfigured, misses);
 }
 
 absl::Status SchemaRegistry::Collect(const std::string& path, const std::string& name,
@@ -67,16 +69,35 @@ absl::Status SchemaRegistry::Collect(const std::string& path, const std::string&
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::shared_ptr<const RecordFormat>> SchemaRegistry::Find(
-    const base::SchemaTag& id) {
+void SchemaRegistry::NoteFailure(const base::SchemaTag& id, Origin origin,
+                                 const absl::Status& failure) {
+  if (failures_.empty() || absl::IsUnavailable(failure)) retry_at_ms_ = NowMs() + kRetryMs;
+  failures_[id] = failure;
+  if (origin == Origin::kBinaryKey) ++binary_key_failures_;
+
+  const size_t max_failures = role_ == Role::kDefault ? kMaxDefaultFailures : kMaxFailures;
+  if (absl::IsUnavailable(failure)) {
+    suspended_ = failure;
+  } else if (misses_ == Misses::kLimited &&
+             failures_.size() - binary_key_failures_ >= max_failures) {
+    suspended_ = absl::UnavailableError(
+        "too many lookups have failed; the registry is asked again in a few seconds");
+  }
+}
+
+absl::StatusOr<std::shared_ptr<const RecordFormat>> SchemaRegistry::Find(const base::SchemaTag& id,
+                                                                         Origin origin) {
   const base::MutexLock lock(mutex_);
   if (const auto cached = formats_.find(id); cached != formats_.end()) return cached->second;
-  if (NowMs() >= retry_at_ms_) {
+  if (NowMs() >= retry_at_ms_ || failures_.size() > kMaxCachedFailures) {
     failures_.clear();
+    binary_key_failures_ = 0;
     suspended_ = absl::OkStatus();
   }
   if (const auto failed = failures_.find(id); failed != failures_.end()) return failed->second;
   CAIRN_RETURN_IF_ERROR(suspended_);
+  if (origin == Origin::kBinaryKey && binary_key_failures_ >= kMaxFailures)
+    return absl::NotFoundError("it was not looked up, because many keys only look like IDs");
 
   Fetch fetch{.deadline_ms = NowMs() + kTimeoutMs};
   const absl::Status collected =
@@ -84,17 +105,7 @@ absl::StatusOr<std::shared_ptr<const RecordFormat>> SchemaRegistry::Find(
               "schema " + id.ToString(), fetch);
   auto format = collected.ok() ? RecordFormat::OfRegistry(fetch.type, fetch.schemas) : collected;
   if (!format.ok()) {
-    if (failures_.empty() || absl::IsUnavailable(format.status()))
-      retry_at_ms_ = NowMs() + kRetryMs;
-    failures_[id] = format.status();
-    if (absl::IsUnavailable(format.status())) {
-      suspended_ = format.status();
-    } else if (role_ == Role::kDefault) {
-      if (failures_.size() >= kMaxDefaultFailures) suspended_ = format.status();
-    } else if (failures_.size() >= kMaxFailures) {
-      suspended_ = absl::UnavailableError(
-          "too many lookups have failed; the registry is asked again in a few seconds");
-    }
+    NoteFailure(id, origin, format.status());
     return format.status();
   }
   if (formats_.size() >= kMaxCachedSchemas || cached_bytes_ > kMaxCachedSchemaBytes) {

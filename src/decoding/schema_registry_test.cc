@@ -6,15 +6,27 @@
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_format.h"
 #include "base/hex.h"
 #include "base/json.h"
+#include "base/status_testing.h"
 #include "decoding/record_decoder.h"
 
 namespace cairn::decoding {
 namespace {
+
+struct TaggedRecord {
+  struct Header {
+    std::string_view name;
+    std::optional<std::string_view> value;
+  };
+  std::optional<std::string_view> value;
+  std::vector<Header> headers = {};
+};
 
 class SchemaRegistryTest : public testing::Test {
  protected:
@@ -98,6 +110,31 @@ TEST_F(SchemaRegistryTest, BoundsTheRequestsAfterFailures) {
   down_ = false;
   Register("/schemas/ids/1", "JSON", "{}");
   EXPECT_EQ(Decode(1, "7b7d").json, "{}");
+}
+
+TEST_F(SchemaRegistryTest, BinaryKeysHaveALimitOfTheirOwn) {
+  const RecordDecoder decoder({.registry = registry_}, "orders");
+  for (int id = 1; id < 100; ++id)
+    decoder.Key(base::BytesOfHex(absl::StrFormat("0070%06x", id)).value());
+  EXPECT_EQ(requests_, SchemaRegistry::kMaxFailures);
+  Register("/schemas/ids/1", "JSON", "{}");
+  EXPECT_EQ(Decode(1, "7b7d").json, "{}");
+}
+
+TEST_F(SchemaRegistryTest, OnlyAnOutageIsAnErrorAndIsNeverHidden) {
+  const RecordDecoder decoder({.registry = registry_, .hides_failures = true}, "orders");
+  const auto record_of = [](std::string_view value) { return TaggedRecord{.value = value}; };
+  const std::string unknown = base::BytesOfHex("000000000100").value();
+  EXPECT_OK(decoder.FetchValueSchema(record_of(unknown)));
+  EXPECT_EQ(decoder.Value(unknown).note, "");
+
+  down_ = true;
+  EXPECT_OK(decoder.FetchValueSchema(record_of("text")));
+  for (const std::string& value :
+       {base::BytesOfHex("000000000200").value(), std::string(20, '\1')}) {
+    EXPECT_EQ(decoder.FetchValueSchema(record_of(value)).code(), absl::StatusCode::kUnavailable);
+    EXPECT_THAT(decoder.Value(value).note, testing::EndsWith("down"));
+  }
 }
 
 TEST(RegistryOptionsTest, RejectsUrlsThatWouldLeakOrMislead) {
