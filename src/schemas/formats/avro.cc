@@ -320,7 +320,7 @@ class ParsedAvro final : public ParsedSchema {
   std::string Identity() const override { return AvroIdentity(texts_); }
   std::vector<std::string> RecordNames() const override { return {schema_.root().name}; }
   absl::Status Encode(const Value& value, Budget& budget, std::string& out) const override {
-    return EncodeAvro(schema_.root(), value.json, budget, out);
+    return EncodeAvro(schema_.root(), value, budget, out);
   }
 
  private:

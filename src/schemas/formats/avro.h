@@ -23,7 +23,7 @@ absl::Status AvroAccepts(const decoding::AvroType& reader, const decoding::AvroT
 std::string AvroIdentity(const std::vector<std::string>& texts);
 
 // As ParsedSchema::Encode. A missing field gets its default.
-absl::Status EncodeAvro(const decoding::AvroType& type, const nlohmann::json& value, Budget& budget,
-                        std::string& out);
+absl::Status EncodeAvro(const decoding::AvroType& type, const ParsedSchema::Value& value,
+                        Budget& budget, std::string& out);
 
 }  // namespace cairn::schemas

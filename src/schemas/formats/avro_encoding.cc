@@ -1,9 +1,12 @@
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <set>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/uuid.h"
@@ -16,6 +19,43 @@ namespace {
 
 using Json = nlohmann::json;
 
+// The names of the branches that the values of unions had when they were decoded.
+using NamedBranches = std::map<const Json*, std::string>;
+
+// Null if `root` has no such value. `pointer` is of RFC 6901.
+const Json* FindByPointer(const Json& root, std::string_view pointer) {
+  if (pointer.empty()) return &root;
+  const Json* at = &root;
+  for (const absl::string_view escaped : absl::StrSplit(base::AbslView(pointer.substr(1)), '/')) {
+    const std::string step = absl::StrReplaceAll(escaped, {{"~1", "/"}, {"~0", "~"}});
+    size_t index = 0;
+    if (at->is_array() && absl::SimpleAtoi(step, &index) && index < at->size()) {
+      at = &(*at)[index];
+    } else if (at->contains(step)) {
+      at = &(*at)[step];
+    } else {
+      return nullptr;
+    }
+  }
+  return at;
+}
+
+// Entries for values that an edit has removed are ignored.
+absl::StatusOr<NamedBranches> ReadNamedBranches(const ParsedSchema::Value& value) {
+  NamedBranches branches;
+  if (value.branches.empty()) return branches;
+  const Json names = base::ParseJson(value.branches);
+  const auto is_name = [](const Json& name) { return name.is_string(); };
+  if (!names.is_object() || !std::all_of(names.begin(), names.end(), is_name))
+    return absl::InvalidArgumentError("its branches are not an object of type names");
+
+  for (const auto& name : names.items()) {
+    if (const Json* const found = FindByPointer(value.json, name.key()))
+      branches[found] = name.value().get<std::string>();
+  }
+  return branches;
+}
+
 class AvroEncoder {
  public:
   using Type = decoding::AvroType;
@@ -23,8 +63,14 @@ class AvroEncoder {
   // A default has no logical types, and its bytes are the characters up to U+00FF.
   enum class Notation : uint8_t { kDecoded, kDefault };
 
-  AvroEncoder(Notation notation, Budget& budget, std::string& out)
-      : is_default_(notation == Notation::kDefault), budget_(budget), out_(out) {}
+  // What the parsed value lacks.
+  struct Source {
+    JsonLiterals literals;
+    NamedBranches branches;
+  };
+
+  AvroEncoder(Notation notation, const Source& source, Budget& budget, std::string& out)
+      : is_default_(notation == Notation::kDefault), source_(source), budget_(budget), out_(out) {}
 
   absl::Status Write(const Type& type, const Json& value, size_t depth) {
     const size_t bytes = value.is_string() ? value.get_ref<const std::string&>().size() : 0;
@@ -41,7 +87,7 @@ class AvroEncoder {
       case Kind::kLong:
         return Integer(type, value);
       case Kind::kFloat:
-        return Real(ReadFloat(value));
+        return Real(ReadFloat(value, source_.literals));
       case Kind::kDouble:
         return Real(ReadDouble(value));
       case Kind::kString:
@@ -66,6 +112,7 @@ class AvroEncoder {
 
  private:
   static constexpr size_t kBytesPerStep = 8;
+  static constexpr int kNamedRank = -3;  // of a branch that the input names
 
   void Sized(std::string_view bytes) {
     AppendZigZag(std::ssize(bytes), out_);
@@ -74,9 +121,10 @@ class AvroEncoder {
 
   absl::Status Integer(const Type& type, const Json& value) {
     const int64_t most = type.kind == Kind::kInt ? INT32_MAX : INT64_MAX;
-    CAIRN_ASSIGN_OR_RETURN(const int64_t number, type.time&& value.is_string()
-                                                     ? ReadTime(value, *type.time)
-                                                     : ReadInteger(value, -most - 1, most));
+    CAIRN_ASSIGN_OR_RETURN(const int64_t number,
+                           type.time&& value.is_string()
+                               ? ReadTime(value, *type.time)
+                               : ReadInteger(value, source_.literals, -most - 1, most));
     AppendZigZag(number, out_);
     return absl::OkStatus();
   }
@@ -118,7 +166,7 @@ class AvroEncoder {
       return absl::HexStringToBytes(absl::StrReplaceAll(text, {{"-", ""}}));
     }
     if (!type.scale) return ReadBase64(value);
-    CAIRN_ASSIGN_OR_RETURN(std::string bytes, ReadDecimal(value, type));
+    CAIRN_ASSIGN_OR_RETURN(std::string bytes, ReadDecimal(value, source_.literals, type));
     CAIRN_RETURN_IF_ERROR(budget_.Spend(bytes.size() * bytes.size() / kBytesPerStep));
     if (bytes.size() < type.size)
       bytes.insert(0, type.size - bytes.size(), (bytes[0] & 0x80) != 0 ? '\xff' : '\0');
@@ -172,13 +220,45 @@ class AvroEncoder {
   absl::Status Default(const Type& type, const std::string& json, size_t depth) {
     if (json.empty()) return Incompatible("it is missing, and has no default");
     CAIRN_RETURN_IF_ERROR(budget_.Spend(json.size() / kBytesPerStep));
-    return AvroEncoder(Notation::kDefault, budget_, out_).Write(type, base::ParseJson(json), depth);
+    return AvroEncoder(Notation::kDefault, source_, budget_, out_)
+        .Write(type, base::ParseJson(json), depth);
+  }
+
+  // The decoder prints no integer with an exponent, or as -0.
+  bool IsPrintedAsReal(const Json& value) const {
+    if (!value.is_number()) return false;
+    const std::string text = source_.literals.TextOf(value);
+    return text == "-0.0" || text.find_first_of("Ee") != std::string::npos;
+  }
+
+  // Whether a float or a double would change the parsed number.
+  static bool Rounds(const Type& branch, const Json& value) {
+    if (!value.is_number()) return false;
+    const auto number = value.get<long double>();
+    if (branch.kind == Kind::kFloat) return static_cast<float>(number) != number;
+    return branch.kind == Kind::kDouble && static_cast<double>(number) != number;
+  }
+
+  // After an edit, the name may be that of another number, which it must not round.
+  bool IsNamedBranch(const Type& branch, const Json& value) const {
+    const auto named = source_.branches.find(&value);
+    return named != source_.branches.end() && named->second == branch.name &&
+           !Rounds(branch, value);
+  }
+
+  // Whether {"TYPE":`inner`} is how the decoder prints a value of this branch.
+  static bool IsPrintedWrapped(const Type& branch, const Type& of_union, const Json& inner) {
+    const bool is_real = branch.kind == Kind::kFloat || branch.kind == Kind::kDouble;
+    return MayBeWrapped(branch, of_union) && (!is_real || inner.is_string());
   }
 
   // The branch that keeps a bare value best comes first.
-  static int RankOf(const Type& branch, const Json& value) {
-    if (branch.kind == Kind::kDouble) return 2;
-    if (branch.kind == Kind::kFloat) return 3;
+  int RankOf(const Type& branch, const Json& value) const {
+    if (IsNamedBranch(branch, value)) return kNamedRank;
+    if (value.is_number_integer() && Rounds(branch, value))
+      return branch.kind == Kind::kDouble ? 5 : 6;
+    if (branch.kind == Kind::kDouble) return IsPrintedAsReal(value) ? -2 : 2;
+    if (branch.kind == Kind::kFloat) return IsPrintedAsReal(value) ? -1 : 3;
     if (branch.time || branch.scale) return value.is_number() ? 4 : 0;
     return branch.kind == Kind::kBytes || branch.kind == Kind::kFixed ? 1 : 0;
   }
@@ -198,7 +278,8 @@ class AvroEncoder {
       // Avro's own JSON encoding wraps every branch.
       if (value.size() == 1 && value.contains(branch.name)) {
         choices.push_back(
-            {!is_default_ && IsWrappedBranch(branch, type) ? -1 : INT32_MAX, i, &value.front()});
+            {!is_default_ && IsPrintedWrapped(branch, type, value.front()) ? kNamedRank : INT32_MAX,
+             i, &value.front()});
       }
     }
     std::ranges::stable_sort(choices, {}, &Choice::rank);
@@ -219,15 +300,20 @@ class AvroEncoder {
   }
 
   const bool is_default_;
+  const Source& source_;
   Budget& budget_;
   std::string& out_;
 };
 
 }  // namespace
 
-absl::Status EncodeAvro(const decoding::AvroType& type, const Json& value, Budget& budget,
-                        std::string& out) {
-  return AvroEncoder(AvroEncoder::Notation::kDecoded, budget, out).Write(type, value, 0);
+absl::Status EncodeAvro(const decoding::AvroType& type, const ParsedSchema::Value& value,
+                        Budget& budget, std::string& out) {
+  AvroEncoder::Source source;
+  CAIRN_ASSIGN_OR_RETURN(source.literals, JsonLiterals::Read(value.json, value.text));
+  CAIRN_ASSIGN_OR_RETURN(source.branches, ReadNamedBranches(value));
+  return AvroEncoder(AvroEncoder::Notation::kDecoded, source, budget, out)
+      .Write(type, value.json, 0);
 }
 
 }  // namespace cairn::schemas

@@ -1,7 +1,5 @@
 #include "schemas/formats/json_values.h"
 
-#include <re2/re2.h>
-
 #include <algorithm>
 #include <array>
 #include <cmath>
@@ -16,6 +14,8 @@
 
 namespace cairn::schemas {
 namespace {
+
+constexpr size_t kShownValueBytes = 60;
 
 // A big-endian integer in two's complement.
 std::string BytesOfDigits(std::string_view digits, bool is_negative) {
@@ -37,9 +37,8 @@ std::string BytesOfDigits(std::string_view digits, bool is_negative) {
 }  // namespace
 
 absl::Status Expected(std::string_view what, const nlohmann::json& found) {
-  constexpr size_t kShownBytes = 60;
   std::string shown = found.is_array() ? "an array" : "an object";
-  if (found.is_string() && found.get_ref<const std::string&>().size() > kShownBytes) {
+  if (found.is_string() && found.get_ref<const std::string&>().size() > kShownValueBytes) {
     shown = "a long string";
   } else if (!found.is_structured()) {
     shown = base::DumpJson(found);
@@ -47,16 +46,31 @@ absl::Status Expected(std::string_view what, const nlohmann::json& found) {
   return Incompatible("expected ", what, ", not ", shown);
 }
 
-absl::StatusOr<int64_t> ReadInteger(const nlohmann::json& value, int64_t least, int64_t most) {
+absl::Status Expected(std::string_view what, const nlohmann::json& found,
+                      const JsonLiterals& literals) {
+  if (!found.is_number()) return Expected(what, found);
+  const std::string text = literals.TextOf(found);
+  return Incompatible("expected ", what, ", not ",
+                      text.size() > kShownValueBytes ? "a long number" : text);
+}
+
+std::string IntegerText(const nlohmann::json& number, const JsonLiterals& literals) {
+  constexpr int64_t kMaxIntegerDigits = 20;
+  if (!number.is_number_float()) return base::DumpJson(number);
+  const std::optional<DecimalNumber> exact = DecimalNumber::Parse(literals.TextOf(number));
+  if (!exact || exact->exponent < 0 || exact->exponent > kMaxIntegerDigits) return "";
+  if (exact->digits.empty()) return "0";
+  return base::StrCat(exact->is_negative ? "-" : "", exact->digits,
+                      std::string(static_cast<size_t>(exact->exponent), '0'));
+}
+
+absl::StatusOr<int64_t> ReadInteger(const nlohmann::json& value, const JsonLiterals& literals,
+                                    int64_t least, int64_t most) {
   if (!value.is_number()) return Expected("an integer", value);
-  const auto real = value.get<double>();
-  const bool is_exact =
-      value.is_number_float()
-          ? real == std::floor(real) && std::abs(real) < 0x1p53
-          : !value.is_number_unsigned() || value.get<uint64_t>() <= uint64_t{INT64_MAX};
-  if (is_exact && value.get<int64_t>() >= least && value.get<int64_t>() <= most)
-    return value.get<int64_t>();
-  return Expected(base::StrCat("an integer from ", least, " to ", most), value);
+  int64_t number = 0;
+  if (absl::SimpleAtoi(IntegerText(value, literals), &number) && number >= least && number <= most)
+    return number;
+  return Expected(base::StrCat("an integer from ", least, " to ", most), value, literals);
 }
 
 absl::StatusOr<double> ReadDouble(const nlohmann::json& value) {
@@ -69,9 +83,12 @@ absl::StatusOr<double> ReadDouble(const nlohmann::json& value) {
   return Expected("a number", value);
 }
 
-absl::StatusOr<float> ReadFloat(const nlohmann::json& value) {
+absl::StatusOr<float> ReadFloat(const nlohmann::json& value, const JsonLiterals& literals) {
   CAIRN_ASSIGN_OR_RETURN(const double wide, ReadDouble(value));
-  const auto narrow = static_cast<float>(wide);
+  auto narrow = static_cast<float>(wide);
+  // Rounding twice can give a neighbour of the nearest float.
+  if (value.is_number() && !absl::SimpleAtof(literals.TextOf(value), &narrow))
+    return Expected("a number", value);
   if (std::isfinite(narrow) == std::isfinite(wide)) return narrow;
   return Expected("a number in the range of a float", value);
 }
@@ -86,37 +103,23 @@ absl::StatusOr<std::string> ReadBase64(const nlohmann::json& value) {
   return Expected("bytes in base64", value);
 }
 
-absl::StatusOr<std::string> ReadDecimal(const nlohmann::json& value,
+absl::StatusOr<std::string> ReadDecimal(const nlohmann::json& value, const JsonLiterals& literals,
                                         const decoding::AvroType& type) {
   constexpr uint64_t kMaxDigits = 1'200;  // the work grows with their square
-  static const RE2* const form = new RE2(R"(([-+]?)(\d+)(?:\.(\d+))?(?:[eE]([-+]?\d+))?)");
-  const std::string text = value.is_string()   ? value.get<std::string>()
-                           : value.is_number() ? base::DumpJson(value)
-                                               : "";
-  std::string sign;
-  std::string digits;
-  std::string fraction;
-  std::string power;
-  int32_t exponent = 0;
-  if (!RE2::FullMatch(text, *form, &sign, &digits, &fraction, &power) ||
-      (!power.empty() && !absl::SimpleAtoi(power, &exponent))) {
-    return Expected("a decimal such as \"12.50\"", value);
-  }
-  digits += fraction;
-  digits.erase(0, digits.find_first_not_of('0'));
-  if (digits.empty()) return std::string(1, '\0');
-  int64_t zeros = static_cast<int64_t>(std::min<uint64_t>(*type.scale, UINT32_MAX)) + exponent -
-                  std::ssize(fraction);
-  for (; digits.back() == '0'; ++zeros) digits.pop_back();
-  if (value.is_number_float() && std::ssize(digits) > std::numeric_limits<double>::digits10) {
-    return Incompatible("a number with so many digits may be rounded; write it as a string");
-  }
+  std::optional<DecimalNumber> number;
+  if (value.is_string()) number = DecimalNumber::Parse(value.get_ref<const std::string&>());
+  if (value.is_number()) number = DecimalNumber::Parse(literals.TextOf(value));
+  if (!number) return Expected("a decimal such as \"12.50\"", value, literals);
+  if (number->digits.empty()) return std::string(1, '\0');
+
+  const int64_t zeros =
+      static_cast<int64_t>(std::min<uint64_t>(*type.scale, UINT32_MAX)) + number->exponent;
   const uint64_t most = type.precision == 0 ? kMaxDigits : std::min(type.precision, kMaxDigits);
-  if (zeros < 0 || digits.size() + static_cast<uint64_t>(zeros) > most) {
+  if (zeros < 0 || number->digits.size() + static_cast<uint64_t>(zeros) > most) {
     return Expected(base::StrCat("a decimal of precision ", most, " and scale ", *type.scale),
-                    value);
+                    value, literals);
   }
-  return BytesOfDigits(digits.append(static_cast<size_t>(zeros), '0'), sign == "-");
+  return BytesOfDigits(number->digits.append(static_cast<size_t>(zeros), '0'), number->is_negative);
 }
 
 absl::StatusOr<int64_t> ReadTime(const nlohmann::json& value,

@@ -64,12 +64,14 @@ Parsed ParseSchema(SchemaType type, std::string text, const std::vector<NamedSch
 }
 
 absl::StatusOr<std::string> EncodeRecord(const ParsedSchema& schema, int32_t id,
-                                         std::string_view json, std::string_view message) {
+                                         std::string_view json, std::string_view message,
+                                         std::string_view branches) {
   CAIRN_RETURN_IF_ERROR(decoding::CheckSchemaJson(json));
   std::string out(1, '\0');
   for (const int shift : {24, 16, 8, 0}) out += static_cast<char>(id >> shift);
   Budget budget = Budget::ForValue(json.size());
-  const absl::Status encoded = schema.Encode({base::ParseJson(json), json, message}, budget, out);
+  const absl::Status encoded =
+      schema.Encode({base::ParseJson(json), json, message, branches}, budget, out);
   if (budget.left() < 0)
     return absl::InvalidArgumentError("it is too complex to encode with this schema");
   if (encoded.ok()) return out;

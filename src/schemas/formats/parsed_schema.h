@@ -68,6 +68,7 @@ class ParsedSchema {
     const nlohmann::json& json;
     std::string_view text;
     std::string_view message;
+    std::string_view branches;  // as decoding::AvroBranches::json
   };
   virtual absl::Status Encode(const Value& value, Budget& budget, std::string& out) const = 0;
 
@@ -85,7 +86,8 @@ Parsed ParseSchema(SchemaType type, std::string text, const std::vector<NamedSch
 // A key or value in the wire format of the serializers, from JSON as `decoding` prints it. Errors:
 // INVALID_ARGUMENT with the position or the field.
 absl::StatusOr<std::string> EncodeRecord(const ParsedSchema& schema, int32_t id,
-                                         std::string_view json, std::string_view message);
+                                         std::string_view json, std::string_view message,
+                                         std::string_view branches = "");
 
 // A user's text for a message: quoted, printable and short.
 std::string Quoted(std::string_view text);

@@ -7,7 +7,6 @@
 #include <set>
 
 #include "absl/strings/numbers.h"
-#include "base/json.h"
 #include "base/status_macros.h"
 #include "decoding/newer_protos.h"
 #include "schemas/formats/comparison.h"
@@ -23,7 +22,8 @@ using Json = nlohmann::json;
 // The library's own JSON parser knows neither extensions nor groups, which the decoder prints.
 class ProtoFiller {
  public:
-  explicit ProtoFiller(Budget& budget) : budget_(budget) {}
+  ProtoFiller(const JsonLiterals& literals, Budget& budget)
+      : literals_(literals), budget_(budget) {}
 
   absl::Status Fill(const Json& value, pb::Message& message) {
     constexpr size_t kWellKnownSteps = 50;
@@ -32,11 +32,15 @@ class ProtoFiller {
     CAIRN_RETURN_IF_ERROR(budget_.Spend(1 + static_cast<size_t>(type.field_count())));
     if (type.well_known_type() != pb::Descriptor::WELLKNOWNTYPE_UNSPECIFIED) {
       CAIRN_RETURN_IF_ERROR(budget_.Spend(kWellKnownSteps));
+      // The library would round an integer that has a point or an exponent.
+      if (value.is_number() && type.file()->name() == "google/protobuf/wrappers.proto" &&
+          type.field_count() == 1)
+        return Put(value, type.field(0), message);
       // The decoder prints a value without a canonical form field by field.
       const bool has_fields = value.is_object() && !value.contains("@type") &&
                               type.file()->name() != "google/protobuf/struct.proto";
       if (!has_fields) {
-        if (pb::util::JsonStringToMessage(base::DumpJson(value), &message).ok())
+        if (pb::util::JsonStringToMessage(literals_.Dump(value), &message).ok())
           return absl::OkStatus();
         return Expected("the JSON form of " + type.full_name(), value);
       }
@@ -63,6 +67,11 @@ class ProtoFiller {
  private:
   using Field = pb::FieldDescriptor;
 
+  static bool IsNullValue(const Field& field) {
+    return field.enum_type() != nullptr &&
+           field.enum_type()->full_name() == "google.protobuf.NullValue";
+  }
+
   const Field* FindField(const pb::Descriptor& type, const std::string& name) {
     if (name.starts_with('[') && name.ends_with(']')) {
       return type.file()->pool()->FindExtensionByPrintableName(&type,
@@ -83,8 +92,9 @@ class ProtoFiller {
   absl::Status FillField(const Json& value, const Field* field, pb::Message& message) {
     const pb::Reflection& reflection = *message.GetReflection();
     const pb::Descriptor* const type = field->message_type();
-    const bool holds_null = !field->is_repeated() && type != nullptr &&
-                            type->well_known_type() == pb::Descriptor::WELLKNOWNTYPE_VALUE;
+    const bool is_value =
+        type != nullptr && type->well_known_type() == pb::Descriptor::WELLKNOWNTYPE_VALUE;
+    const bool holds_null = !field->is_repeated() && (is_value || IsNullValue(*field));
     if (value.is_null() && !holds_null) return absl::OkStatus();
     if (const auto* const oneof = field->real_containing_oneof();
         oneof != nullptr && reflection.HasOneof(message, oneof)) {
@@ -112,16 +122,17 @@ class ProtoFiller {
 
   // An integer may be a string.
   template <typename Number>
-  static absl::StatusOr<Number> Integer(const Json& value) {
+  absl::StatusOr<Number> Integer(const Json& value) const {
     using Limits = std::numeric_limits<Number>;
-    const auto exact = ReadInteger(value, INT64_MIN, INT64_MAX);
     std::string text = value.is_string() ? value.get<std::string>() : "";
-    if (value.is_number()) text = exact.ok() ? base::StrCat(*exact) : base::DumpJson(value);
+    if (value.is_number()) text = IntegerText(value, literals_);
     if (Number number = 0; absl::SimpleAtoi(text, &number)) return number;
-    return Expected(base::StrCat("an integer from ", Limits::min(), " to ", Limits::max()), value);
+    return Expected(base::StrCat("an integer from ", Limits::min(), " to ", Limits::max()), value,
+                    literals_);
   }
 
-  static absl::StatusOr<int> EnumNumber(const Json& value, const Field& field) {
+  absl::StatusOr<int> EnumNumber(const Json& value, const Field& field) const {
+    if (value.is_null() && IsNullValue(field)) return 0;
     const pb::EnumDescriptor& type = *field.enum_type();
     if (const auto* const named =
             value.is_string() ? type.FindValueByName(value.get<std::string>()) : nullptr)
@@ -150,7 +161,7 @@ class ProtoFiller {
       case Field::CPPTYPE_UINT64:
         return put(Integer<uint64_t>(value), &Reflection::SetUInt64, &Reflection::AddUInt64);
       case Field::CPPTYPE_FLOAT:
-        return put(ReadFloat(value), &Reflection::SetFloat, &Reflection::AddFloat);
+        return put(ReadFloat(value, literals_), &Reflection::SetFloat, &Reflection::AddFloat);
       case Field::CPPTYPE_DOUBLE:
         return put(ReadDouble(value), &Reflection::SetDouble, &Reflection::AddDouble);
       case Field::CPPTYPE_ENUM:
@@ -171,6 +182,7 @@ class ProtoFiller {
                                             : *reflection.MutableMessage(&message, field));
   }
 
+  const JsonLiterals& literals_;
   Budget& budget_;
 };
 
@@ -202,7 +214,8 @@ absl::Status EncodeProtobuf(const pb::FileDescriptor& file, pb::MessageFactory& 
   AppendZigZag(std::ssize(path), out);
   for (const int index : path) AppendZigZag(index, out);
   const std::unique_ptr<pb::Message> message(factory.GetPrototype(type)->New());
-  CAIRN_RETURN_IF_ERROR(ProtoFiller(budget).Fill(value.json, *message));
+  CAIRN_ASSIGN_OR_RETURN(const JsonLiterals literals, JsonLiterals::Read(value.json, value.text));
+  CAIRN_RETURN_IF_ERROR(ProtoFiller(literals, budget).Fill(value.json, *message));
   return message->AppendPartialToString(&out) ? absl::OkStatus()
                                               : Incompatible("the message is too large");
 }
