@@ -39,6 +39,7 @@ struct ConsumeFlags {
   decoding::RegistryOptions registry;
   std::string traceparent;
 
+  bool has_filter() const { return key || !find.empty() || !field.empty(); }
   Isolation chosen_isolation() const {
     return isolation == "uncommitted" ? Isolation::kUncommitted : Isolation::kCommitted;
   }
@@ -46,7 +47,13 @@ struct ConsumeFlags {
 
 // The schemas that the flags name, or those of the cluster. Their decoders print each distinct note
 // to stderr once.
-decoding::SchemaSources SchemasOf(const ConsumeFlags& flags);
+decoding::SchemaSources SchemasOf(const ConsumeFlags& flags, std::shared_ptr<Client> client);
+
+// Fetches the schemas of a record, unless the command may print it undecoded. During an outage of
+// the registry it waits up to --timeout; a reader with --follow waits forever. Errors: those of
+// RecordDecoder::FetchValueSchema; CANCELLED after an interrupt.
+absl::Status AwaitSchemas(const ConsumeFlags& flags, const decoding::RecordDecoder& decoder,
+                          const ConsumedRecord& record);
 
 // As a member of flags.group, until its partitions are read, --count records are printed or an
 // interrupt comes; what was printed is then committed.

@@ -45,19 +45,19 @@ absl::Status ConsumeInGroup(const ConsumeFlags& flags) {
   if (!start.note.empty()) std::cerr << "--from " << start.note << '\n';
   CAIRN_ASSIGN_OR_RETURN(const WantedRecords wanted,
                          WantedRecords::Make(flags.find, flags.field, flags.key));
-  CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
+  CAIRN_ASSIGN_OR_RETURN(const auto client, Connect(flags.client));
   CAIRN_ASSIGN_OR_RETURN(
       const auto consumer,
-      GroupConsumer::Create(std::move(client), {.group = flags.group,
-                                                .topics = flags.topics,
-                                                .start = start.at,
-                                                .stop_at_end = !flags.follow,
-                                                .client_id = "cairn consume",
-                                                .reconnect_timeout_ms = ReconnectMs(flags.follow),
-                                                .isolation = flags.chosen_isolation()}));
+      GroupConsumer::Create(client, {.group = flags.group,
+                                     .topics = flags.topics,
+                                     .start = start.at,
+                                     .stop_at_end = !flags.follow,
+                                     .client_id = "cairn consume",
+                                     .reconnect_timeout_ms = ReconnectMs(flags.follow),
+                                     .isolation = flags.chosen_isolation()}));
   const RecordPrinter printer(flags.format, flags.key_separator);
   std::map<std::string, decoding::RecordDecoder, std::less<>> decoders;  // by topic
-  const decoding::SchemaSources schemas = SchemasOf(flags);
+  const decoding::SchemaSources schemas = SchemasOf(flags, client);
   for (const std::string& topic : flags.topics) {
     decoders.try_emplace(topic, schemas, topic);
   }
@@ -73,6 +73,11 @@ absl::Status ConsumeInGroup(const ConsumeFlags& flags) {
     }
     if (result == GroupConsumer::Result::kRecord) {
       const decoding::RecordDecoder& decoder = decoders.find(record.topic)->second;
+      // This record is not done, so it is not committed.
+      if (const absl::Status fetched = AwaitSchemas(flags, decoder, record); !fetched.ok()) {
+        CAIRN_RETURN_IF_ERROR(out.Flush());
+        return fetched;
+      }
       if (wanted.Has(record, decoder)) {
         printer.Append(record, flags.topics.size() > 1 ? record.topic : "", record.partition,
                        decoder, out.text());

@@ -1,7 +1,9 @@
 """The daily work on queues. See tests/queues/run."""
 import json
 import os
+import re
 import signal
+import socket
 import subprocess
 import tempfile
 import time
@@ -17,7 +19,7 @@ from confluent_kafka.admin import (
     ConfigResource,
 )
 from harness import LIMIT_S, Cairn, Lab, wait_until
-from queue_client import Queue, value_of
+from queue_client import Queue, get, value_of
 from teams import Teams
 
 DAY_MS = 86_400_000
@@ -104,6 +106,48 @@ class OperatorTest(QueueTest):
         self.node.nodes[0].stop()
         self.node.start_all()
         wait_until(lambda: queue.metric("cairn_queue_outcomes_total", "discarded") == 2, "the count is stored")
+
+    def test_a_file_that_does_not_mention_a_pause_leaves_it(self):
+        queue = self.declare("outage")
+        exported = self.lab.write("exported.yaml", self.node.run("export", "--only", "topics,groups"))
+        self.node.run("queue", "pause", queue.name)
+        self.node.run("apply", exported, "--delete")
+        self.assertTrue(queue.describe()["paused"])
+        self.node.run("apply", "-", stdin="groups: {outage: {cairn.queue.paused: false}}")
+        self.assertFalse(queue.describe()["paused"])
+
+    def test_a_purge_covers_a_partition_that_was_just_added(self):
+        queue = self.declare("grown")
+        for partition in range(1, 6):
+            self.node.run("topic", "alter", queue.name, "--partitions", str(partition + 1))
+            self.node.run("produce", queue.name, "--partition", str(partition), stdin="job\n")
+            self.assertEqual(self.node.run("queue", "purge", queue.name), "purged 1 job\n")
+        self.assertEqual(self.drain(queue), [])
+
+    def test_delivery_times_have_several_forms_and_unreadable_ones_are_reported(self):
+        queue, due = self.declare("formats"), time.time() + 3600
+        for form in (due * 1000 + 0.25, time.strftime("%FT%TZ", time.gmtime(due)), "tomorrow", "1h"):
+            self.node.run("produce", queue.name, "-H", f"cairn-deliver-at={form}", stdin=f"{form}\n")
+        self.assertEqual((self.drain(queue), queue.total("delayed")), (["tomorrow", "1h"], 2))
+        self.node.run_until_ok("queue", "describe", queue.name, saying="2 jobs with an unreadable cairn-deliver-at .* formats/0 offset 3")
+
+    def test_the_metrics_of_an_idle_queue_consume_no_record(self):
+        cluster = Cairn(self.lab, "idle", 3)
+        cluster.run("topic", "create", "idle", "--partitions", "3")
+        cluster.run_until_ok("queue", "create", "idle", "--topics", "idle")
+        cluster.await_settled()
+        for partition in "012":
+            cluster.run("produce", "idle", "--partition", partition, stdin="job\n")
+        queue = Queue(cluster, "idle")
+        wait_until(lambda: queue.metric("cairn_queue_oldest_seconds", node=queue.coordinator()), "the oldest jobs were read")
+
+        def consumed():
+            pages = "".join(get(port, "/metrics") for port in cluster.ports)
+            return sum(map(float, re.findall(r'^cairn_partition_consumed_records_total.*"idle".* (\S+)$', pages, re.MULTILINE)))
+
+        # The metrics may be cached. When they show this record, they also show the earlier reads.
+        cluster.run("consume", "idle", "--partition", "0")
+        self.assertEqual(wait_until(consumed, "the record is counted"), 1)
 
     def test_a_redrive_takes_each_selected_job_once(self):
         queue = self.declare("failed")
@@ -239,6 +283,42 @@ class WorkerTest(QueueTest):
         self.assertEqual(worker.stdout.readline(), "2\n")
         worker.kill()
         self.assertEqual(worker.communicate(timeout=LIMIT_S)[0], "")
+
+    def test_a_stopped_job_ends_with_its_other_process_groups(self):
+        queue = self.declare("wrapped")
+        queue.send(1, 2)
+        script = "timeout 999 sh -c 'trap \"\" TERM; cat; sleep 999'; echo done"
+        limited = self.worker(queue, script, "-n", "1", "--time-limit", "2s")
+        self.assertEqual(limited.communicate(timeout=LIMIT_S)[0], "")
+        killed = self.worker(queue, script)
+        killed.kill()
+        self.assertEqual(killed.communicate(timeout=LIMIT_S)[0], "")
+
+    def test_a_worker_says_when_it_creates_a_queue(self):
+        declared = self.declare("existing")
+        said = [self.node.attempt("consume", declared.name, "--queue", name).stderr for name in ("mistyped", "mistyped", declared.name)]
+        self.assertRegex(said[0], "created the queue mistyped, which discards failed jobs")
+        self.assertEqual(said[1:], ["", ""])
+
+    def test_a_worker_that_starts_before_its_node_finds_the_others(self):
+        cluster = Cairn(self.lab, "early", 3)
+        queue = self.declare("early", "--lock", "1h", cluster=cluster)
+        cluster.await_settled()
+        queue.send(1)
+        cluster.nodes[2].stop()
+        command = Teams.at(cluster, cluster.ports[2]).command("consume", queue.name, "--queue", queue.name, "-f", "-n", "1", "--timeout", "10",
+                                                              "--exec", "cat; until [ -e finish ]; do sleep 0.05; done")
+        # The worker's first connection fails.
+        with socket.create_server(("127.0.0.1", cluster.ports[2])) as port:
+            worker = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, text=True, cwd=self.lab.directory))
+            self.addCleanup(worker.kill)
+            port.accept()[0].close()
+        cluster.start_all()
+        self.assertEqual(worker.stdout.readline(), "1\n")
+        cluster.await_settled()
+        cluster.nodes[2].stop()
+        self.lab.write("finish", "")
+        self.assertEqual((worker.wait(LIMIT_S), queue.total("lag")), (0, 0))
 
     def test_the_time_limit_is_the_reason_in_the_dead_letter(self):
         queue = self.declare("slow", "--deliveries", "2")

@@ -34,7 +34,6 @@
 #include "cairn/consumer.h"
 #include "client/client_impl.h"
 #include "decoding/schema_registry.h"
-#include "env/posix.h"
 
 namespace cairn::apps {
 namespace {
@@ -45,6 +44,7 @@ constexpr int64_t kLookMs = 200;
 constexpr int32_t kMaxFollowed = 256;
 // Notes may differ for each record, so only the first ones are printed.
 constexpr size_t kMaxDecodingNotes = 10;
+constexpr int64_t kRegistryPauseMs = 500;
 
 // The value of --until: an offset or a time. nullopt: there is no such limit.
 absl::StatusOr<std::optional<StartAt>> ParseUntil(const std::string& text) {
@@ -108,7 +108,7 @@ class PartitionsReader {
         start_(start),
         until_(until),
         printer_(flags.format, flags.key_separator),
-        decoder_(SchemasOf(flags), flags.topics.front()),
+        decoder_(SchemasOf(flags, client_), flags.topics.front()),
         show_partition_(partitions.size() > 1),
         progress_(flags, partitions) {}
 
@@ -134,6 +134,10 @@ class PartitionsReader {
         if (!flags_.follow) {
           if (std::exchange(first, false)) progress_.Begin(info, record.offset);
           progress_.Show(++read_);
+        }
+        if (const absl::Status fetched = AwaitSchemas(flags_, decoder_, record); !fetched.ok()) {
+          CAIRN_RETURN_IF_ERROR(out.Flush());
+          return fetched;
         }
         if (wanted_.Has(record, decoder_)) {
           const uint64_t before = printed_.fetch_add(1, std::memory_order_relaxed);
@@ -281,46 +285,81 @@ absl::Status ConsumeAsChosen(const ConsumeFlags& flags) {
   return flags.group.empty() ? Consume(flags) : ConsumeInGroup(flags);
 }
 
+// Whether the cluster's registry changes what the command prints or selects.
+bool DecodesWithCluster(const ConsumeFlags& flags) {
+  return flags.decode || (flags.exec.empty() && PrintsToTerminal());
+}
+
+// Whether a record that is left undecoded would be a wrong result, and not only a poorer view.
+bool NeedsSchemas(const ConsumeFlags& flags) {
+  if (flags.decode) return true;
+  const bool acts_on_records = flags.has_filter() || !flags.queue.empty();
+  return acts_on_records && (!flags.registry.url.empty() || DecodesWithCluster(flags));
+}
+
+absl::Status FetchSchemas(const ConsumeFlags& flags, const decoding::RecordDecoder& decoder,
+                          const ConsumedRecord& record) {
+  const bool prints_decoded = flags.format != "raw";
+  const bool prints_keys = flags.format == "json" || !flags.key_separator.empty();
+  if (flags.has_filter() || (prints_decoded && prints_keys))
+    CAIRN_RETURN_IF_ERROR(decoder.FetchKeySchema(record));
+  return flags.has_filter() || prints_decoded ? decoder.FetchValueSchema(record) : absl::OkStatus();
+}
+
 }  // namespace
 
-decoding::SchemaSources SchemasOf(const ConsumeFlags& flags) {
+absl::Status AwaitSchemas(const ConsumeFlags& flags, const decoding::RecordDecoder& decoder,
+                          const ConsumedRecord& record) {
+  if (!decoder.may_decode() || !NeedsSchemas(flags)) return absl::OkStatus();
+  absl::Status fetched = FetchSchemas(flags, decoder, record);
+  if (!absl::IsUnavailable(fetched)) return fetched;
+
+  // A worker gives its job back instead, which another one may be able to decode.
+  const bool waits_forever = flags.follow && flags.queue.empty();
+  if (waits_forever)
+    std::cerr << "warning: " + OneLine(base::StdView(fetched.message())) +
+                     "; waiting for the registry\n";
+  const Stopwatch watch;
+  while (absl::IsUnavailable(fetched) &&
+         (waits_forever || watch.seconds() < flags.client.timeout_s)) {
+    if (WaitInterrupted(kRegistryPauseMs)) return absl::CancelledError("interrupted");
+    fetched = FetchSchemas(flags, decoder, record);
+  }
+  return fetched;
+}
+
+decoding::SchemaSources SchemasOf(const ConsumeFlags& flags, std::shared_ptr<Client> client) {
   struct Printed {
     base::Mutex mutex;
     std::set<std::string> notes CAIRN_GUARDED_BY(mutex);
   };
   decoding::SchemaSources sources = {
       .folder = flags.record_schemas,
-      .registry = decoding::SchemaRegistry::Open(flags.registry),
-      .on_note = [printed = std::make_shared<Printed>()](const decoding::DecodedRecord& record) {
-        const base::MutexLock lock(printed->mutex);
-        if (printed->notes.size() >= kMaxDecodingNotes ||
-            !printed->notes.insert(record.note).second)
-          return;
-        std::cerr << (record.json.empty() ? "warning: cannot decode a record: "
-                                          : "note on a decoded record: ")
-                  << OneLine(record.note) << '\n';
-        if (printed->notes.size() == kMaxDecodingNotes)
-          std::cerr << "further notes are shown only by --format json\n";
-      }};
+      .registry = decoding::SchemaRegistry::Open(flags.registry,
+                                                 decoding::SchemaRegistry::Misses::kUnlimited),
+      .on_note =
+          [printed = std::make_shared<Printed>()](const decoding::DecodedRecord& record) {
+            const base::MutexLock lock(printed->mutex);
+            if (printed->notes.size() >= kMaxDecodingNotes ||
+                !printed->notes.insert(record.note).second)
+              return;
+            std::cerr << (record.json.empty() ? "warning: cannot decode a record: "
+                                              : "note on a decoded record: ")
+                      << OneLine(record.note) << '\n';
+            if (printed->notes.size() == kMaxDecodingNotes)
+              std::cerr << "further notes are shown only by --format json\n";
+          },
+      // Such output may be encoded again, and would then become the first message.
+      .notes_messages = flags.format != "json" && flags.exec.empty() && !PrintsToTerminal()};
   // A script gets the same records and bytes with and without schemas, unless it asks. Only JSON
   // output gains fields.
-  const bool is_wanted = flags.decode || (flags.exec.empty() && PrintsToTerminal());
-  const bool only_adds = flags.format == "json" && flags.record_schemas.empty() &&
-                         flags.find.empty() && flags.field.empty() && !flags.key;
+  const bool is_wanted = DecodesWithCluster(flags);
+  const bool only_adds =
+      flags.format == "json" && flags.record_schemas.empty() && !flags.has_filter();
   if (sources.registry != nullptr || (!is_wanted && !only_adds)) return sources;
-  ClientFlags client = flags.client;
-  client.timeout_s = decoding::SchemaRegistry::kTimeoutMs / 1000.0;
   using Role = decoding::SchemaRegistry::Role;
-  sources.registry = std::make_shared<decoding::SchemaRegistry>(
-      [client, registry = std::shared_ptr<RegistryClient>()](
-          const std::string& path, int64_t) mutable -> absl::StatusOr<std::string> {
-        if (registry == nullptr) {
-          CAIRN_ASSIGN_OR_RETURN(ClientOptions options, OptionsOf(client));
-          registry = std::make_shared<RegistryClient>(std::move(options));
-        }
-        return registry->Send("GET", path + "?deleted=true");
-      },
-      env::SystemClock(), flags.decode ? Role::kConfigured : Role::kDefault);
+  sources.registry =
+      OpenClusterSchemas(std::move(client), flags.decode ? Role::kConfigured : Role::kDefault);
   sources.hides_failures = !is_wanted;
   return sources;
 }

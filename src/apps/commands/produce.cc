@@ -25,7 +25,6 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/producer.h"
-#include "client/client_impl.h"
 #include "log/compression.h"
 
 namespace cairn::apps {
@@ -136,11 +135,11 @@ absl::StatusOr<ProducerOptions> MakeOptions(const ProduceFlags& flags, Tally& ta
   };
 }
 
-absl::Status EncodeLine(RecordEncoder& encoder, uint64_t line, Record& record) {
-  const absl::StatusOr<Record> encoded = encoder.Encode(record);
+absl::Status EncodeLine(RecordEncoder& encoder, const ProduceSource& source, Record& record) {
+  const absl::StatusOr<Record> encoded = encoder.Encode(record, source.decoded());
   if (!encoded.ok())
     return absl::DataLossError(
-        base::StrCat("line ", line, " of the input: ", encoded.status().message()));
+        base::StrCat("line ", source.position(), " of the input: ", encoded.status().message()));
   record = *encoded;
   return absl::OkStatus();
 }
@@ -150,9 +149,8 @@ absl::Status ProduceAll(const ProduceFlags& flags, int fd) {
   CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
   std::optional<RecordEncoder> encoder;
   if (flags.source.encoded.key || flags.source.encoded.value) {
-    RegistryClient registry(client->impl().options());
-    CAIRN_ASSIGN_OR_RETURN(encoder,
-                           RecordEncoder::Create(registry, flags.key_schema, flags.value_schema));
+    CAIRN_ASSIGN_OR_RETURN(
+        encoder, RecordEncoder::Create(client, flags.topic, flags.key_schema, flags.value_schema));
   }
   Tally tally;
   CAIRN_ASSIGN_OR_RETURN(const ProducerOptions options, MakeOptions(flags, tally));
@@ -178,9 +176,11 @@ absl::Status ProduceAll(const ProduceFlags& flags, int fd) {
     failure = more.ok() ? absl::OkStatus() : more.status();
     if (!failure.ok() || !*more) break;
     if (flags.key) record.key = *flags.key;
+    // As in a line with a separator.
+    if (flags.key && flags.key->empty() && flags.source.encoded.key) record.key.reset();
     if (!headers.empty()) record.headers = headers;
     record.traceparent = records < kMaxTracedRecords ? traceparent : std::string_view();
-    if (encoder) failure = EncodeLine(*encoder, source.position(), record);
+    if (encoder) failure = EncodeLine(*encoder, source, record);
     if (failure.ok()) failure = producer->Produce(record);
     if (!failure.ok()) break;
     ++records;
@@ -240,7 +240,8 @@ void AddEncodingFlags(CLI::App& command, ProduceFlags& flags, CLI::Option* raw) 
     command
         .add_option(base::StrCat("--", part, "-message"), choice->message,
                     base::StrCat("Protobuf message of the ", part,
-                                 "s. By default, the first of the schema"))
+                                 "s. By default, the one that a line of --jsonl names, or else the "
+                                 "first of the schema"))
         ->type_name("NAME");
   }
 }

@@ -32,14 +32,14 @@ constexpr int kNoSuchCommand = 127;
 
 class QueueCommand {
  public:
-  QueueCommand(const ConsumeFlags& flags, std::shared_ptr<Client> client)
+  QueueCommand(const ConsumeFlags& flags, const std::shared_ptr<Client>& client)
       : flags_(flags),
-        consumer_(std::move(client),
+        consumer_(client,
                   {.group = flags.queue,
                    .topics = flags.topics,
                    .max_hold_ms = flags.exec.empty() ? QueueOptions().max_hold_ms : INT64_MAX}),
         printer_(flags.format, flags.key_separator) {
-    const decoding::SchemaSources schemas = SchemasOf(flags);
+    const decoding::SchemaSources schemas = SchemasOf(flags, client);
     for (const std::string& topic : flags.topics) decoders_.try_emplace(topic, schemas, topic);
   }
 
@@ -67,8 +67,8 @@ class QueueCommand {
         CAIRN_RETURN_IF_ERROR(Tolerate(jobs.status()));
         WaitInterrupted(kJobWaitMs);
       } else if (!jobs->empty()) {
-        CAIRN_RETURN_IF_ERROR(flags_.exec.empty() ? Print(*jobs) : Execute(jobs->front()));
-        wanted -= jobs->size();
+        CAIRN_ASSIGN_OR_RETURN(const size_t done, Process(*jobs));
+        wanted -= done;
         undecided = {};
       } else if (!flags_.follow && !consumer_.status().may_have_more) {
         break;
@@ -98,7 +98,15 @@ class QueueCommand {
 
   // On the main thread.
   void TellChanges() {
-    const bool is_paused = consumer_.status().paused;
+    const QueueStatus queue = consumer_.status();
+    if (queue.created && !has_reported_creation_) {
+      has_reported_creation_ = true;
+      Tell(base::StrCat("note: created the queue ", Printable(flags_.queue),
+                        queue.discards_failed ? ", which discards failed jobs" : "",
+                        "; `cairn queue create` declares it"));
+    }
+
+    const bool is_paused = queue.paused;
     if (std::exchange(was_paused_, is_paused) != is_paused)
       Tell(is_paused ? "the queue is paused" : "the queue has resumed");
     if (Interrupted() && running_ > 0 && isatty(STDERR_FILENO) != 0 &&
@@ -114,20 +122,44 @@ class QueueCommand {
     return absl::OkStatus();
   }
 
-  void Format(const Job& job, std::string& text) const {
+  // Errors: those of AwaitSchemas.
+  absl::Status Format(const Job& job, std::string& text) const {
     const OwnedRecord& record = job.record();
     std::vector<Header> headers;
     headers.reserve(record.headers.size());
     for (const OwnedRecord::Header& one : record.headers) headers.push_back({one.name, one.value});
+    const ConsumedRecord view{record.offset, record.timestamp_ms, record.key, record.value,
+                              headers};
+    const decoding::RecordDecoder& decoder = decoders_.at(record.topic);
+    CAIRN_RETURN_IF_ERROR(AwaitSchemas(flags_, decoder, view));
+
     const base::MutexLock lock(format_mutex_);
-    printer_.Append({record.offset, record.timestamp_ms, record.key, record.value, headers},
-                    flags_.topics.size() > 1 ? record.topic : "", record.partition,
-                    decoders_.at(record.topic), text);
+    printer_.Append(view, flags_.topics.size() > 1 ? record.topic : "", record.partition, decoder,
+                    text);
+    return absl::OkStatus();
   }
 
-  absl::Status Print(std::vector<Job>& jobs) {
+  // Returns how many of the jobs count toward --count.
+  absl::StatusOr<size_t> Process(std::vector<Job>& jobs) {
+    std::string text;
+    for (const Job& job : jobs) {
+      const absl::Status formatted = Format(job, text);
+      if (formatted.ok()) continue;
+
+      // The jobs are not at fault, so these deliveries do not count.
+      for (Job& returned : jobs) CAIRN_RETURN_IF_ERROR(Tolerate(returned.Return()));
+      CAIRN_RETURN_IF_ERROR(Tolerate(formatted));
+      return 0;
+    }
+
+    CAIRN_RETURN_IF_ERROR(flags_.exec.empty() ? Print(jobs, std::move(text))
+                                              : Execute(jobs.front(), text));
+    return jobs.size();
+  }
+
+  absl::Status Print(std::vector<Job>& jobs, std::string text) {
     OutputBuffer out(output_);
-    for (const Job& job : jobs) Format(job, out.text());
+    out.text() = std::move(text);
     CAIRN_RETURN_IF_ERROR(out.Flush());
     return Tolerate(consumer_.AcceptAll(jobs));
   }
@@ -143,11 +175,9 @@ class QueueCommand {
                                                     : ", goes to " + queue.dead_letter_topic);
   }
 
-  absl::Status Execute(Job& job) {
+  absl::Status Execute(Job& job, const std::string& input) {
     using Cause = JobExit::Cause;
     if (Interrupted()) return Tolerate(job.Return());
-    std::string input;
-    Format(job, input);
     ++running_;
     const auto ended = RunJobCommand(flags_.exec, job, input, flags_.time_limit_ms);
     --running_;
@@ -187,16 +217,17 @@ class QueueCommand {
   absl::Status failure_ CAIRN_GUARDED_BY(mutex_);
   std::atomic<int> running_ = 0;
   bool was_paused_ = false;
+  bool has_reported_creation_ = false;
   bool has_reported_interrupt_ = false;
 };
 
 }  // namespace
 
 absl::Status ConsumeQueue(const ConsumeFlags& flags) {
-  CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
+  CAIRN_ASSIGN_OR_RETURN(const auto client, Connect(flags.client));
   // A suspended worker would lose its locks while its jobs run.
   if (!flags.exec.empty()) std::signal(SIGTSTP, SIG_IGN);
-  return QueueCommand(flags, std::move(client)).Run();
+  return QueueCommand(flags, client).Run();
 }
 
 }  // namespace cairn::apps

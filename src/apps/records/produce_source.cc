@@ -102,6 +102,7 @@ absl::Status ProduceSource::ReadLine(std::string_view text, Record& record) {
     record = json_.record();
     return absl::OkStatus();
   }
+  record.value = text;
   if (!options_.key_separator.empty()) {
     const size_t at = text.find(options_.key_separator);
     if (at == std::string_view::npos) {
@@ -109,9 +110,12 @@ absl::Status ProduceSource::ReadLine(std::string_view text, Record& record) {
           base::StrCat(" has no key separator '", options_.key_separator, "'"));
     }
     record.key = text.substr(0, at);
-    text.remove_prefix(at + options_.key_separator.size());
+    record.value = text.substr(at + options_.key_separator.size());
+    // This is how `cairn consume` prints null. Without a schema, the bytes are taken as they are.
+    const bool has_schema = options_.encoded.key || options_.encoded.value;
+    if (options_.encoded.key && record.key->empty()) record.key.reset();
+    if (has_schema && record.value->empty()) record.value.reset();
   }
-  record.value = text;
   return absl::OkStatus();
 }
 

@@ -40,6 +40,9 @@ class ProduceSource {
   // Errors: those of reading; DATA_LOSS naming the line that is no record.
   absl::StatusOr<bool> Next(Record& record);
 
+  // Of the last record. Empty without `jsonl`.
+  const DecodedParts& decoded() const { return json_.decoded(); }
+
   // Parts of the input up to and including the last record, or what was no record.
   uint64_t position() const { return position_; }
   // "line" or "block".

@@ -14,6 +14,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "decoding/schema_json.h"
+#include "schemas/formats/json_literals.h"
 
 namespace cairn::apps {
 namespace {
@@ -45,18 +46,116 @@ absl::Status TakeBytes(const nlohmann::json& object, const std::string& name,
   return absl::OkStatus();
 }
 
-absl::Status TakeJson(const nlohmann::json& object, const std::string& name,
-                      std::optional<std::string>& text) {
-  const auto given = object.find(object.contains(name + "_json") ? name + "_json" : name);
-  if (given == object.end() || given->is_null()) return TakeBytes(object, name, text);
-  text = given->is_string() ? given->get<std::string>() : base::DumpJson(*given);
+// Returns the text of the top-level field `name` of `line`, which is a valid JSON object. As in the
+// parser, the last of several fields with one name counts.
+std::string_view FieldAsWritten(std::string_view line, const std::string& name) {
+  std::string_view found;
+  std::string_view last_string;
+  size_t begin = std::string_view::npos;  // of the value of such a field
+  int depth = 0;
+  for (size_t at = 0; at < line.size(); ++at) {
+    const char c = line[at];
+    if (depth == 1 && (c == ',' || c == '}') && begin != std::string_view::npos) {
+      found = base::Trim(line.substr(begin, at - begin));
+      begin = std::string_view::npos;
+    }
+    if (c == '"') {
+      const size_t first = at++;
+      while (line[at] != '"') at += line[at] == '\\' ? 2 : 1;
+      last_string = line.substr(first, at + 1 - first);
+    } else if (c == '{' || c == '[') {
+      ++depth;
+    } else if (c == '}' || c == ']') {
+      --depth;
+    } else if (c == ':' && depth == 1 && base::ParseJson(last_string) == name) {
+      begin = at + 1;
+    }
+  }
+  return found;
+}
+
+// The JSON to encode in the field `name`, which is not null: the content of a string, or else the
+// field itself.
+std::string JsonToEncode(const nlohmann::json& object, std::string_view line,
+                         const std::string& name) {
+  const nlohmann::json& given = object[name];
+  if (given.is_string()) return given.get<std::string>();
+
+  // The sorted form gives equal keys the same bytes, and so the same partition.
+  const std::string_view written = FieldAsWritten(line, name);
+  const auto literals = schemas::JsonLiterals::Read(given, written);
+  if (!literals.ok()) return std::string(written);
+  return literals->HasRoundedNumber() ? literals->Dump(given) : base::DumpJson(given);
+}
+
+bool HasField(const nlohmann::json& object, const std::string& name) {
+  return object.contains(name) && !object[name].is_null();
+}
+
+absl::StatusOr<DecodedFields> ReadDecodedFields(const nlohmann::json& object, std::string_view line,
+                                                const std::string& name) {
+  DecodedFields fields;
+  if (HasField(object, name + "_json")) fields.json = JsonToEncode(object, line, name + "_json");
+  if (const std::string field = name + "_message"; HasField(object, field)) {
+    if (!object[field].is_string()) return WrongField(field, "a string");
+    fields.message = object[field].get<std::string>();
+  }
+  if (const std::string field = name + "_branches"; HasField(object, field)) {
+    if (!object[field].is_object()) return WrongField(field, "an object");
+    fields.branches = base::DumpJson(object[field]);
+  }
+  if (const std::string field = name + "_incomplete"; HasField(object, field)) {
+    if (!object[field].is_boolean()) return WrongField(field, "true or false");
+    fields.is_incomplete = object[field].get<bool>();
+  }
+  return fields;
+}
+
+// Null deletes a key or selects any partition, so it must not be the result of an edit's mistake.
+absl::Status CheckNullIsMeant(const nlohmann::json& object, const std::string& name,
+                              bool is_encoded) {
+  if (HasField(object, name) || HasField(object, name + "_base64")) return absl::OkStatus();
+  const std::string json = name + "_json";
+  const bool says_null = object.contains(name);
+  if (says_null && HasField(object, json)) {
+    return absl::InvalidArgumentError(
+        base::StrCat("\"", name, "\" is null, but \"", json, "\" is not; remove one of them"));
+  }
+  if (!is_encoded && HasField(object, json)) {
+    return absl::InvalidArgumentError(
+        base::StrCat("it has \"", json, "\", but not the bytes of the ", name, "; pass ",
+                     name == "key" ? "--key-schema" : "--encode", " to encode it"));
+  }
+
+  const bool was_decoded = object.contains(json) || HasField(object, name + "_note") ||
+                           HasField(object, name + "_message");
+  if (says_null || HasField(object, json) || !was_decoded) return absl::OkStatus();
+  return absl::InvalidArgumentError(base::StrCat(
+      "it describes a ", name, ", but has none; write \"", name, "\":null if that is meant"));
+}
+
+// Reads a key or value. For an encoder, `data` is its stored bytes or the JSON to encode.
+absl::Status TakePart(const nlohmann::json& object, std::string_view line, const std::string& name,
+                      bool is_encoded, std::optional<std::string>& data, DecodedFields& decoded) {
+  CAIRN_RETURN_IF_ERROR(CheckNullIsMeant(object, name, is_encoded));
+  if (!is_encoded) return TakeBytes(object, name, data);
+
+  CAIRN_ASSIGN_OR_RETURN(decoded, ReadDecodedFields(object, line, name));
+  if (!HasField(object, name)) return TakeBytes(object, name, data);
+  if (decoded.json && !object[name].is_string()) {
+    return absl::InvalidArgumentError(base::StrCat(
+        "both \"", name, "\" and \"", name, "_json\" have JSON to encode; remove one of them"));
+  }
+  data = JsonToEncode(object, line, name);
   return absl::OkStatus();
 }
 
 // The fields that schemas decoded are ignored, unless records are encoded again.
-constexpr std::array<std::string_view, 13> kFields = {
-    "key",       "value", "headers",  "timestamp_ms", "key_base64", "value_base64", "offset",
-    "partition", "topic", "key_json", "value_json",   "key_note",   "value_note"};
+constexpr std::array<std::string_view, 19> kFields = {
+    "key",          "value",          "headers",        "timestamp_ms",    "key_base64",
+    "value_base64", "offset",         "partition",      "topic",           "key_json",
+    "value_json",   "key_note",       "value_note",     "key_message",     "value_message",
+    "key_branches", "value_branches", "key_incomplete", "value_incomplete"};
 constexpr std::array<std::string_view, 4> kHeaderFields = {"name", "value", "name_base64",
                                                            "value_base64"};
 // The fields that `kcat -J` prints. Its headers are names and values in turn.
@@ -146,9 +245,10 @@ absl::Status JsonRecord::Parse(std::string_view line, EncodedParts encoded) {
   CAIRN_RETURN_IF_ERROR(kcat ? CheckFields(object, kKcatFields) : CheckFields(object, kFields));
   if (encoded.key || encoded.value)
     CAIRN_RETURN_IF_ERROR(decoding::CheckSchemaJson(line));  // its depth
-  CAIRN_RETURN_IF_ERROR((encoded.key ? TakeJson : TakeBytes)(object, "key", key_));
+  decoded_ = {};
+  CAIRN_RETURN_IF_ERROR(TakePart(object, line, "key", encoded.key, key_, decoded_.key));
   CAIRN_RETURN_IF_ERROR(
-      (encoded.value ? TakeJson : TakeBytes)(object, kcat ? "payload" : "value", value_));
+      TakePart(object, line, kcat ? "payload" : "value", encoded.value, value_, decoded_.value));
   owned_headers_.clear();
   const auto headers = object.find("headers");
   if (headers != object.end() && !headers->is_null()) {
@@ -206,30 +306,6 @@ absl::Status JsonRecord::TakeKcatHeaders(const nlohmann::json& headers) {
 
 namespace {
 
-// Returns the text of the number in the top-level field `name` of `line`, which is a valid JSON
-// object. As in the parser, the last of several fields with one name counts.
-std::string_view NumberAsWritten(std::string_view line, const std::string& name) {
-  std::string_view number;
-  std::string_view last_string;
-  int depth = 0;
-  for (size_t at = 0; at < line.size(); ++at) {
-    const char c = line[at];
-    if (c == '"') {
-      const size_t first = at++;
-      while (line[at] != '"') at += line[at] == '\\' ? 2 : 1;
-      last_string = line.substr(first, at + 1 - first);
-    } else if (c == '{' || c == '[') {
-      ++depth;
-    } else if (c == '}' || c == ']') {
-      --depth;
-    } else if (c == ':' && depth == 1 && base::ParseJson(last_string) == name) {
-      const std::string_view value = line.substr(line.find_first_not_of(" \t\r\n", at + 1));
-      number = value.substr(0, value.find_first_not_of("+-.0123456789Ee"));
-    }
-  }
-  return number;
-}
-
 bool HasRoundedInteger(const nlohmann::json& json) {
   if (json.is_structured()) return std::any_of(json.begin(), json.end(), HasRoundedInteger);
   return json.is_number_float() && std::abs(json.get<double>()) >= 0x1p63;
@@ -254,7 +330,7 @@ absl::Status JsonRecord::ParseAsValue(std::string_view line, const std::string& 
       key_ = key->get<std::string>();
     } else if (key->is_number_float()) {
       // The parser has rounded it to a double, which different numbers can share.
-      key_ = std::string(NumberAsWritten(line, key_field));
+      key_ = std::string(FieldAsWritten(line, key_field));
     } else if (HasRoundedInteger(*key)) {
       return absl::InvalidArgumentError(base::StrCat(
           "the field \"", key_field, "\" contains a number too large for a key; quote the number"));

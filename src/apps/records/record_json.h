@@ -20,11 +20,24 @@ namespace cairn::apps {
 // Appends the object of `record` and a newline. `partition` is shown when it is not negative.
 void AppendJson(const ConsumedRecord& record, int32_t partition, std::string& out);
 
-// The parts that a schema will encode. They are taken from "key_json" and "value_json" if the line
-// has these, and "key" and "value" may be any JSON.
+// The parts that a schema will encode. For these, "key" and "value" may be any JSON, and the
+// decoded fields are read.
 struct EncodedParts {
   bool key = false;
   bool value = false;
+};
+
+// What a line says about a key or value besides its bytes: the fields "_json", "_message",
+// "_branches" and "_incomplete", as in decoding::DecodedRecord.
+struct DecodedFields {
+  std::optional<std::string> json;
+  std::string message;
+  std::string branches;
+  bool is_incomplete = false;
+};
+struct DecodedParts {
+  DecodedFields key;
+  DecodedFields value;
 };
 
 // A record parsed from JSON: its text, and a Record that borrows from it.
@@ -32,12 +45,14 @@ class JsonRecord {
  public:
   // "topic", "partition" and "offset" are ignored, what a schema made of key and value, and where
   // kcat read the record from. Errors:
-  // INVALID_ARGUMENT saying which field is wrong, or not known.
+  // INVALID_ARGUMENT saying which field is wrong or not known, or why it is unclear whether the key
+  // or value is null.
   absl::Status Parse(std::string_view line, EncodedParts encoded = {});
   // Makes the line, which is any JSON, the value, and its field `key_field` the key; no key when
   // that is empty. `line` outlives the record. Errors: INVALID_ARGUMENT.
   absl::Status ParseAsValue(std::string_view line, const std::string& key_field);
   const Record& record() const { return record_; }
+  const DecodedParts& decoded() const { return decoded_; }
 
  private:
   struct OwnedHeader {
@@ -54,6 +69,7 @@ class JsonRecord {
   std::vector<OwnedHeader> owned_headers_;
   std::vector<Header> headers_;
   Record record_;
+  DecodedParts decoded_;
 };
 
 }  // namespace cairn::apps

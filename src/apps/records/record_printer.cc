@@ -12,11 +12,15 @@ namespace {
 // `what`: "key" or "value".
 void AppendDecoded(std::string_view what, const decoding::DecodedRecord& decoded,
                    std::string& out) {
-  for (const auto& [name, text] : {std::pair("_json", &decoded.json), {"_note", &decoded.note}}) {
+  for (const auto& [name, text] : {std::pair("_json", &decoded.json),
+                                   {"_note", &decoded.note},
+                                   {"_message", &decoded.message}}) {
     if (text->empty()) continue;
     out += ',';
     base::AppendJsonBytes(base::StrCat(what, name), *text, out);
   }
+  if (!decoded.branches.empty()) out += base::StrCat(",\"", what, "_branches\":", decoded.branches);
+  if (decoded.is_incomplete) out += base::StrCat(",\"", what, "_incomplete\":true");
 }
 
 }  // namespace
@@ -38,7 +42,7 @@ void RecordPrinter::Append(const ConsumedRecord& record, std::string_view topic,
   decoding::DecodedRecord key;
   decoding::DecodedRecord value;
   if (format_ != Format::kRaw && decoder.may_decode()) {
-    key = decoder.KeyOf(record);
+    if (format_ == Format::kJson || !key_separator_.empty()) key = decoder.KeyOf(record);
     value = decoder.ValueOf(record);
   }
   if (format_ == Format::kJson) {

@@ -1,15 +1,20 @@
 #include "apps/schema/record_encoder.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <set>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/strip.h"
+#include "base/json.h"
 #include "base/json_bytes.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "client/client_impl.h"
 #include "decoding/registry_http.h"
+#include "decoding/schema_json.h"
 #include "schemas/api/references.h"
+#include "schemas/formats/json_literals.h"
 
 namespace cairn::apps {
 namespace {
@@ -37,11 +42,9 @@ absl::Status FetchReferences(RegistryClient& registry, const schemas::Schema& sc
   return absl::OkStatus();
 }
 
-}  // namespace
-
-absl::StatusOr<RecordEncoder::Part> RecordEncoder::Fetch(RegistryClient& registry,
-                                                         const SchemaChoice& choice) {
-  if (choice.subject.empty()) return Part();
+absl::StatusOr<ChosenSchema> FetchChosenSchema(RegistryClient& registry,
+                                               const SchemaChoice& choice) {
+  if (choice.subject.empty()) return ChosenSchema();
   const size_t colon = choice.subject.rfind(':');
   const std::string ending = colon == std::string::npos ? "" : choice.subject.substr(colon + 1);
   int32_t number = 0;
@@ -68,49 +71,197 @@ absl::StatusOr<RecordEncoder::Part> RecordEncoder::Fetch(RegistryClient& registr
   usable.Update(parsed.status());
   if (!usable.ok())
     return absl::FailedPreconditionError(base::StrCat(name, ": ", usable.message()));
-  return Part{*std::move(parsed), member("id"), name, choice.message, ""};
+  return ChosenSchema{*std::move(parsed), member("id"), name, choice.message};
 }
 
-absl::StatusOr<RecordEncoder> RecordEncoder::Create(RegistryClient& registry,
+// A text that all spellings of a value share, as long as its numbers are written alike.
+std::string SortedJson(std::string_view text) {
+  if (!decoding::CheckSchemaJson(text).ok()) return std::string(text);
+  const nlohmann::json json = base::ParseJson(text);
+  const auto literals = schemas::JsonLiterals::Read(json, text);
+  return literals.ok() ? literals->Dump(json) : std::string(text);
+}
+
+// Whether `given` still describes the stored bytes.
+bool IsUnedited(const DecodedFields& given, const decoding::DecodedRecord& stored) {
+  if (!given.json || stored.json.empty()) return false;
+  const auto is_same = [](std::string_view a, std::string_view b) {
+    return a == b || SortedJson(a) == SortedJson(b);
+  };
+  return is_same(*given.json, stored.json) &&
+         (given.message.empty() || given.message == stored.message) &&
+         (given.branches.empty() || is_same(given.branches, stored.branches));
+}
+
+// `what` is "key" or "value". The flag's name may lack the package.
+absl::Status CheckSameMessage(std::string_view what, const ChosenSchema& chosen,
+                              const DecodedFields& given) {
+  const bool agrees = chosen.message.empty() || given.message.empty() ||
+                      given.message == chosen.message ||
+                      given.message.ends_with("." + chosen.message);
+  if (agrees) return absl::OkStatus();
+  return absl::InvalidArgumentError(base::StrCat("the ", what, " is a ",
+                                                 schemas::Quoted(given.message), ", but --", what,
+                                                 "-message is ", schemas::Quoted(chosen.message)));
+}
+
+absl::StatusOr<std::string> EncodeJson(std::string_view what, const ChosenSchema& chosen,
+                                       std::string_view json, const DecodedFields& given,
+                                       const decoding::DecodedRecord& stored) {
+  if (given.is_incomplete || (stored.is_incomplete && IsUnedited(given, stored))) {
+    return absl::InvalidArgumentError(base::StrCat(
+        "the JSON lacks a part of the stored ", what, "; to accept that loss, remove \"", what,
+        "_incomplete\" and the stored bytes from the line"));
+  }
+
+  // The output of 0.6 has neither field, but its bytes tell the same.
+  std::string_view message = given.message.empty() ? chosen.message : given.message;
+  if (message.empty() && !stored.is_first_message) message = stored.message;
+  const std::string_view branches = given.branches.empty() ? stored.branches : given.branches;
+
+  auto bytes = schemas::EncodeRecord(*chosen.schema, chosen.id, json, message, branches);
+  if (bytes.ok()) return bytes;
+  // The caller names the line of its input.
+  const auto why = absl::StripPrefix(bytes.status().message(), "line 1, ");
+  return absl::InvalidArgumentError(
+      base::StrCat("the ", what, " does not fit ", chosen.name, ": ", why));
+}
+
+// The ID in a record of another cluster may be unknown here, or be that of another user's schema.
+absl::Status OnlyOutage(absl::Status fetched) {
+  return absl::IsUnavailable(fetched) ? std::move(fetched) : absl::OkStatus();
+}
+
+bool HasSchemaHeader(const Record& record, std::string_view name) {
+  return std::ranges::count(record.headers, name, &Header::name) > 0;
+}
+
+base::SchemaTag StoredTagOf(const Record& record, std::string_view header_name,
+                            std::optional<std::string_view> data) {
+  std::string_view tagged = data.value_or("");
+  for (const Header& header : record.headers) {
+    if (header.name == header_name && header.value) tagged = *header.value;
+  }
+  return base::SchemaTag::Read(tagged);
+}
+
+}  // namespace
+
+absl::StatusOr<RecordEncoder> RecordEncoder::Create(const std::shared_ptr<Client>& client,
+                                                    const std::string& topic,
                                                     const SchemaChoice& key,
                                                     const SchemaChoice& value) {
   RecordEncoder encoder;
-  CAIRN_ASSIGN_OR_RETURN(encoder.key_, Fetch(registry, key));
-  CAIRN_ASSIGN_OR_RETURN(encoder.value_, Fetch(registry, value));
+  encoder.registry_ = std::make_unique<RegistryClient>(client->impl().options());
+  CAIRN_ASSIGN_OR_RETURN(encoder.key_, FetchChosenSchema(*encoder.registry_, key));
+  CAIRN_ASSIGN_OR_RETURN(encoder.value_, FetchChosenSchema(*encoder.registry_, value));
+
+  encoder.key_subject_ = topic + "-key";
+  encoder.schemas_ = OpenClusterSchemas(client, decoding::SchemaRegistry::Role::kConfigured);
+  encoder.decoder_ = std::make_unique<decoding::RecordDecoder>(
+      decoding::SchemaSources{.registry = encoder.schemas_}, topic);
   return encoder;
 }
 
-absl::Status RecordEncoder::EncodePart(Part& part, std::optional<std::string_view>& data) {
-  if (part.schema == nullptr) return absl::OkStatus();
-  if (data && data->empty()) data.reset();
-  if (!data) return absl::OkStatus();
-  const bool is_key = &part == &key_;
-  auto bytes = schemas::EncodeRecord(*part.schema, part.id, *data, part.message);
+absl::StatusOr<std::optional<std::string>> RecordEncoder::EncodeKey(
+    const Record& record, const DecodedFields& given) const {
+  if (key_.schema == nullptr) return std::nullopt;
+  CAIRN_RETURN_IF_ERROR(CheckSameMessage("key", key_, given));
+  const bool is_final =
+      !record.key || record.key->empty() || !base::SchemaTag::Read(*record.key).empty();
+  if (!given.json && is_final) return std::nullopt;
+
+  CAIRN_RETURN_IF_ERROR(OnlyOutage(decoder_->FetchKeySchema(record)));
+  const decoding::DecodedRecord stored = decoder_->KeyOf(record);
+  // Other bytes, even with a newer ID, would be another key to partitioning and compaction.
+  if (given.json ? IsUnedited(given, stored) : !stored.json.empty()) return std::nullopt;
+  if (given.json) {
+    CAIRN_RETURN_IF_ERROR(CheckSameMeaning(
+        "key", key_, StoredTagOf(record, base::kKeySchemaHeader, record.key), stored));
+    return EncodeJson("key", key_, *given.json, given, stored);
+  }
+
+  absl::StatusOr<std::string> bytes = EncodeJson("key", key_, *record.key, given, {});
   // A key that is a string usually comes without quotes.
-  if (std::string quoted;
-      !bytes.ok() && is_key && !data->starts_with('"') && base::AppendJsonText(*data, quoted)) {
-    if (auto as_text = schemas::EncodeRecord(*part.schema, part.id, quoted, part.message);
-        as_text.ok())
-      bytes = std::move(as_text);
-  }
-  if (!bytes.ok()) {
-    // The caller names the line of its input.
-    const auto why = absl::StripPrefix(bytes.status().message(), "line 1, ");
+  std::string quoted;
+  if (bytes.ok() || record.key->starts_with('"') || !base::AppendJsonText(*record.key, quoted))
+    return bytes;
+  absl::StatusOr<std::string> as_text = EncodeJson("key", key_, quoted, given, {});
+  return as_text.ok() ? as_text : bytes;
+}
+
+absl::StatusOr<std::optional<std::string>> RecordEncoder::EncodeValue(
+    const Record& record, const DecodedFields& given) const {
+  if (value_.schema == nullptr || (!record.value && !given.json)) return std::nullopt;
+  CAIRN_RETURN_IF_ERROR(CheckSameMessage("value", value_, given));
+  if (!given.json && record.value->empty())
+    return absl::InvalidArgumentError("the value is empty; that of a tombstone is null");
+  if (!given.json) return EncodeJson("value", value_, *record.value, given, {});
+
+  CAIRN_RETURN_IF_ERROR(OnlyOutage(decoder_->FetchValueSchema(record)));
+  const decoding::DecodedRecord stored = decoder_->ValueOf(record);
+  const bool has_schema = IsUnedited(given, stored) &&
+                          !HasSchemaHeader(record, base::kValueSchemaHeader) &&
+                          base::SchemaTag::Read(*record.value) ==
+                              base::SchemaTag::OfId(static_cast<uint32_t>(value_.id));
+  const bool keeps_message = value_.message.empty() || !given.message.empty();
+  if (has_schema && keeps_message) return std::nullopt;
+
+  CAIRN_RETURN_IF_ERROR(CheckSameMeaning(
+      "value", value_, StoredTagOf(record, base::kValueSchemaHeader, record.value), stored));
+  return EncodeJson("value", value_, *given.json, given, stored);
+}
+
+absl::Status RecordEncoder::CheckSameMeaning(std::string_view what, const ChosenSchema& chosen,
+                                             const base::SchemaTag& tag,
+                                             const decoding::DecodedRecord& stored) const {
+  const std::tuple checked(tag, stored.message, chosen.id);
+  if (stored.json.empty() || tag.empty() || same_meanings_.contains(checked))
+    return absl::OkStatus();
+
+  CAIRN_ASSIGN_OR_RETURN(const auto writer, schemas_->Find(tag));
+  CAIRN_ASSIGN_OR_RETURN(const auto reader, schemas_->Find(static_cast<uint32_t>(chosen.id)));
+  if (const std::optional<std::string> field = reader->FindMisreadField(*writer, stored.message)) {
     return absl::InvalidArgumentError(
-        base::StrCat(is_key ? "the key" : "the value", " does not fit ", part.name, ": ", why));
+        base::StrCat(chosen.name, " would change the ", what, ", because ",
+                     field->empty() ? "it" : schemas::Quoted(*field),
+                     " is text in one schema and base64 in the other; choose the record's own "
+                     "version, or convert the JSON and remove the stored bytes"));
   }
-  data = part.bytes = *std::move(bytes);
+  same_meanings_.insert(checked);
   return absl::OkStatus();
 }
 
-absl::StatusOr<Record> RecordEncoder::Encode(Record record) {
-  CAIRN_RETURN_IF_ERROR(EncodePart(key_, record.key));
-  CAIRN_RETURN_IF_ERROR(EncodePart(value_, record.value));
+absl::Status RecordEncoder::CheckTombstoneKey(const Record& tombstone) {
+  const bool is_encoded = key_.schema != nullptr ||
+                          HasSchemaHeader(tombstone, base::kKeySchemaHeader) ||
+                          !base::SchemaTag::Read(*tombstone.key).empty();
+  if (is_encoded) return absl::OkStatus();
+
+  if (!has_key_subject_) {
+    const absl::Status found =
+        registry_->Send("GET", VersionTarget(key_subject_, "latest")).status();
+    if (!found.ok() && !absl::IsNotFound(found)) return found;
+    has_key_subject_ = found.ok();
+  }
+  if (!*has_key_subject_) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      base::StrCat("this tombstone would delete no encoded key; pass --key-schema ", key_subject_,
+                   ", or use --jsonl without --encode to delete the key as it is written"));
+}
+
+absl::StatusOr<Record> RecordEncoder::Encode(Record record, const DecodedParts& decoded) {
+  CAIRN_ASSIGN_OR_RETURN(key_bytes_, EncodeKey(record, decoded.key));
+  CAIRN_ASSIGN_OR_RETURN(value_bytes_, EncodeValue(record, decoded.value));
+  if (key_bytes_) record.key = *key_bytes_;
+  if (value_bytes_) record.value = *value_bytes_;
+  if (record.key && !record.value) CAIRN_RETURN_IF_ERROR(CheckTombstoneKey(record));
+
   // A deserializer would prefer the ID in such a header to the new one.
   headers_ = std::vector(record.headers.begin(), record.headers.end());
   std::erase_if(headers_, [this](const Header& header) {
-    return (key_.schema != nullptr && header.name == base::kKeySchemaHeader) ||
-           (value_.schema != nullptr && header.name == base::kValueSchemaHeader);
+    return (key_bytes_ && header.name == base::kKeySchemaHeader) ||
+           (value_bytes_ && header.name == base::kValueSchemaHeader);
   });
   record.headers = headers_;
   return record;

@@ -4,13 +4,16 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "base/items.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "client/client_impl.h"
 #include "decoding/registry_http.h"
 #include "decoding/schema_json.h"
+#include "env/posix.h"
 
 namespace cairn::apps {
 
@@ -86,6 +89,22 @@ schemas::RegistryPost RegistryClient::Poster() {
   return [this](const std::string& target, const nlohmann::json& body) {
     return Call("POST", target, body);
   };
+}
+
+std::shared_ptr<decoding::SchemaRegistry> OpenClusterSchemas(std::shared_ptr<Client> client,
+                                                             decoding::SchemaRegistry::Role role) {
+  using decoding::SchemaRegistry;
+  auto get = [cluster = std::move(client), registry = std::shared_ptr<RegistryClient>()](
+                 const std::string& path, int64_t /*timeout_ms*/) mutable {
+    ClientOptions options = cluster->impl().options();
+    options.address = absl::StrJoin(cluster->impl().brokers().Addresses(), ",");
+    options.timeout_ms = SchemaRegistry::kTimeoutMs;
+    if (registry == nullptr || registry->options().address != options.address)
+      registry = std::make_shared<RegistryClient>(std::move(options));
+    return registry->Send("GET", path + "?deleted=true");
+  };
+  return std::make_shared<SchemaRegistry>(std::move(get), env::SystemClock(), role,
+                                          SchemaRegistry::Misses::kUnlimited);
 }
 
 absl::StatusOr<nlohmann::json> ParseRegistryJson(const absl::StatusOr<std::string>& body) {

@@ -3,12 +3,14 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "cairn/client.h"
+#include "decoding/schema_registry.h"
 #include "env/http_client.h"
 #include "schemas/transfer/rest_source.h"
 #include "schemas/transfer/transfer.h"
@@ -41,6 +43,10 @@ class RegistryClient {
   size_t current_ = 0;
   env::HttpClient http_;
 };
+
+// The schemas of the client's cluster, from any node that the client knows.
+std::shared_ptr<decoding::SchemaRegistry> OpenClusterSchemas(std::shared_ptr<Client> client,
+                                                             decoding::SchemaRegistry::Role role);
 
 // Errors: those of `body`; UNAVAILABLE if it is not JSON.
 absl::StatusOr<nlohmann::json> ParseRegistryJson(const absl::StatusOr<std::string>& body);
