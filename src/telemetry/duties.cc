@@ -68,7 +68,7 @@ std::string InOneLine(std::string_view text, size_t max_bytes) {
 
 }  // namespace
 
-// Nodes of 0.6 report some of the duties in words of their own.
+// Nodes of 0.6 report some of the duties with other messages.
 bool IsDutyProblem(std::string_view why) {
   if (why.starts_with("queue "))
     return why.find(" cannot write dead letters to ") != std::string_view::npos;
