@@ -1,4 +1,5 @@
 """The three-node clusters of `scripts/bench compare`, with their default settings."""
+
 import shlex
 import subprocess
 from collections.abc import Callable
@@ -13,8 +14,15 @@ NODES = range(3)
 TOOLS = ROOT / "build/compare"
 NATS_SERVER = "github.com/nats-io/nats-server/v2@v2.15.3"
 # Those of kafka-server-start.sh.
-JVM_FLAGS = ["-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
-             "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15"]
+JVM_FLAGS = [
+    "-Xms1G",
+    "-Xmx1G",
+    "-XX:+UseG1GC",
+    "-XX:MaxGCPauseMillis=20",
+    "-XX:InitiatingHeapOccupancyPercent=35",
+    "-XX:+ExplicitGCInvokesConcurrent",
+    "-XX:MaxInlineLevel=15",
+]
 
 
 def kafka_command(port: int, node: int, data: Path) -> list[str]:
@@ -25,30 +33,50 @@ def kafka_command(port: int, node: int, data: Path) -> list[str]:
         f"listeners=PLAINTEXT://127.0.0.1:{port + node},CONTROLLER://127.0.0.1:{port + 10 + node}\n"
         f"controller.listener.names=CONTROLLER\nlog.dirs={data}/log\n"
         # Otherwise the files of a run would be deleted during the run of another system.
-        "log.segment.delete.delay.ms=100\n")
-    subprocess.run(["java", "-cp", jars, "kafka.tools.StorageTool", "format", "--cluster-id", "bench-compare-0000000A", "--config", str(config)],
-                   check=True, capture_output=True)
+        "log.segment.delete.delay.ms=100\n"
+    )
+    subprocess.run(
+        [
+            "java",
+            "-cp",
+            jars,
+            "kafka.tools.StorageTool",
+            "format",
+            "--cluster-id",
+            "bench-compare-0000000A",
+            "--config",
+            str(config),
+        ],
+        check=True,
+        capture_output=True,
+    )
     return ["java", *JVM_FLAGS, "-cp", jars, "kafka.Kafka", str(config)]
 
 
 def nats_command(setting: str, port: int, node: int, data: Path) -> list[str]:
     config = data / "nats.conf"
     routes = ",".join(f'"nats://127.0.0.1:{port + 10 + n}"' for n in NODES if n != node)
-    config.write_text(f'server_name: "{port + node}"\nlisten: "127.0.0.1:{port + node}"\njetstream {{\nstore_dir: "{data}"\n{setting}\n}}\n'
-                      f'cluster {{ name: bench, listen: "127.0.0.1:{port + 10 + node}", routes: [{routes}] }}\n')
+    config.write_text(
+        f'server_name: "{port + node}"\nlisten: "127.0.0.1:{port + node}"\njetstream {{\nstore_dir: "{data}"\n{setting}\n}}\n'
+        f'cluster {{ name: bench, listen: "127.0.0.1:{port + 10 + node}", routes: [{routes}] }}\n'
+    )
     return [str(TOOLS / "nats-server"), "-c", str(config)]
 
 
 class Cluster:
     """`server` is a cairn binary, whose nodes choose their ports, or a function that gives the command of another system's node."""
 
-    def __init__(self, stack: ExitStack, scratch: Path, port: int, server: str | Callable[[int, int, Path], list[str]]) -> None:
+    def __init__(
+        self, stack: ExitStack, scratch: Path, port: int, server: str | Callable[[int, int, Path], list[str]]
+    ) -> None:
         self.limits = [DiskLimit(stack, port + node, device_of(scratch)) for node in NODES]
         self.log = stack.enter_context((TOOLS / f"{port}.log").open("w"))
         lab = stack.enter_context(Lab(server if isinstance(server, str) else "", scratch))
         self.nodes = lab.processes
         if isinstance(server, str):
-            self.addresses = start_cairn(lab, shlex.quote(server), len(NODES), prefix_of=lambda node: self.limits[node].prefix).address.split(",")
+            self.addresses = start_cairn(
+                lab, shlex.quote(server), len(NODES), prefix_of=lambda node: self.limits[node].prefix
+            ).address.split(",")
             return
         self.addresses = [f"127.0.0.1:{port + node}" for node in NODES]
         for node in NODES:

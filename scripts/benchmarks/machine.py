@@ -1,4 +1,5 @@
 """Reads the counters of processes, and limits their disk writes."""
+
 import os
 from contextlib import ExitStack
 from pathlib import Path
@@ -7,7 +8,9 @@ CGROUP_V1 = Path("/sys/fs/cgroup/blkio")
 
 
 def cpu_seconds(pids: list[int]) -> float:
-    ticks = sum(int(field) for pid in pids for field in Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13])
+    ticks = sum(
+        int(field) for pid in pids for field in Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13]
+    )
     return ticks / os.sysconf("SC_CLK_TCK")
 
 

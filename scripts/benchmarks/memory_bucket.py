@@ -1,4 +1,5 @@
 """An S3 bucket in memory on loopback, with an adjustable latency. It ignores signatures."""
+
 import asyncio
 import bisect
 import contextlib
@@ -68,13 +69,20 @@ class MemoryBucket:
     @staticmethod
     def _slice(stored: bytes, wanted: str) -> Response:
         first, last = (int(bound or len(stored)) for bound in wanted.removeprefix("bytes=").split("-"))
-        if not (part := stored[first:last + 1]):
+        if not (part := stored[first : last + 1]):
             return failure(416, "InvalidRange")
         return 206, part, f"Content-Range: bytes {first}-{first + len(part) - 1}/{len(stored)}\r\n"
 
     def _list(self, prefix: str, after: str, limit: int) -> Response:
         self.requests.append((time.monotonic(), "LIST", prefix))
         begin, end = (bisect.bisect_left(self.keys, bound) for bound in (max(prefix, after + "\0"), prefix + "\x7f"))
-        page = [f"<Contents><Key>{key}</Key><Size>{len(self.objects[key])}</Size></Contents>" for key in self.keys[begin:min(end, begin + limit)]]
+        page = [
+            f"<Contents><Key>{key}</Key><Size>{len(self.objects[key])}</Size></Contents>"
+            for key in self.keys[begin : min(end, begin + limit)]
+        ]
         truncated = "true" if begin + limit < end else "false"
-        return 200, f"<ListBucketResult><IsTruncated>{truncated}</IsTruncated>{''.join(page)}</ListBucketResult>".encode(), ""
+        return (
+            200,
+            f"<ListBucketResult><IsTruncated>{truncated}</IsTruncated>{''.join(page)}</ListBucketResult>".encode(),
+            "",
+        )

@@ -1,4 +1,5 @@
 """Starts cairn and Apache Kafka for the benchmarks, with the harness of tests/lib."""
+
 import shlex
 import subprocess
 from collections.abc import Callable, Sequence
@@ -10,7 +11,9 @@ LOGS = ROOT / "build/compare"
 
 
 def install_kafka() -> None:
-    subprocess.run(["bash", "-c", "source tests/kafka/common.sh && install_clients mvn build/kafka-clients"], cwd=ROOT, check=True)
+    subprocess.run(
+        ["bash", "-c", "source tests/kafka/common.sh && install_clients mvn build/kafka-clients"], cwd=ROOT, check=True
+    )
 
 
 def lab_for(system: str, directory: str | Path) -> Lab:
@@ -18,8 +21,15 @@ def lab_for(system: str, directory: str | Path) -> Lab:
     return Lab(shlex.split(system)[0], directory)
 
 
-def start_cairn(lab: Lab, system: str, nodes: int, flags: Sequence[str] = (), *, authority: str = "",
-                prefix_of: Callable[[int], list[str]] = lambda _: []) -> Cairn:
+def start_cairn(
+    lab: Lab,
+    system: str,
+    nodes: int,
+    flags: Sequence[str] = (),
+    *,
+    authority: str = "",
+    prefix_of: Callable[[int], list[str]] = lambda _: [],
+) -> Cairn:
     """`authority` is the CA certificate for nodes whose flags enable TLS. `prefix_of` gives the command that runs each node."""
     numbers = iter(range(nodes))
 
@@ -29,16 +39,37 @@ def start_cairn(lab: Lab, system: str, nodes: int, flags: Sequence[str] = (), *,
         node.log.write_text("")
 
     # The load generators do not log in.
-    return Cairn(lab, "node", nodes, login=("--tls-ca-file", authority) if authority else (), without=["secured"], prepare=prepare)
+    return Cairn(
+        lab,
+        "node",
+        nodes,
+        login=("--tls-ca-file", authority) if authority else (),
+        without=["secured"],
+        prepare=prepare,
+    )
 
 
-def start_kafka(lab: Lab, ports: list[int], settings: Sequence[str] = (), *,
-                prefix_of: Callable[[int], list[str]] = lambda _: []) -> list[Process]:
+def start_kafka(
+    lab: Lab, ports: list[int], settings: Sequence[str] = (), *, prefix_of: Callable[[int], list[str]] = lambda _: []
+) -> list[Process]:
     """Each broker is also a controller, on the port after its own."""
     voters = ",".join(f"{node}@127.0.0.1:{port + 1}" for node, port in enumerate(ports))
-    brokers = [lab.start("kafka", [*prefix_of(node), str(ROOT / "tests/kafka/apache_kafka"), str(ROOT / "build/kafka-clients/mvn"),
-                                   str(lab.directory / f"node-{node}"), str(port), f"node.id={node}", f"controller.quorum.voters={voters}", *settings])
-               for node, port in enumerate(ports)]
+    brokers = [
+        lab.start(
+            "kafka",
+            [
+                *prefix_of(node),
+                str(ROOT / "tests/kafka/apache_kafka"),
+                str(ROOT / "build/kafka-clients/mvn"),
+                str(lab.directory / f"node-{node}"),
+                str(port),
+                f"node.id={node}",
+                f"controller.quorum.voters={voters}",
+                *settings,
+            ],
+        )
+        for node, port in enumerate(ports)
+    ]
     for broker in brokers:
         broker.await_output("ready\n")
     return brokers

@@ -1,4 +1,5 @@
 """Adds up the JSON lines of scripts/sim-sweep. Exits with status 1 after a finding, or if something was never reached."""
+
 import argparse
 import json
 import sys
@@ -12,7 +13,9 @@ ENOUGH_SEEDS = {"checks": 16, "rare": 200}
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--restricted", action="store_true", help="the options of the sweep exclude some checks")
-    parser.add_argument("--require-checks", action="store_true", help="every check must have judged, however few the seeds")
+    parser.add_argument(
+        "--require-checks", action="store_true", help="every check must have judged, however few the seeds"
+    )
     options = parser.parse_args()
     runs = []
     for line in sys.stdin:
@@ -28,8 +31,14 @@ def main() -> int:
         counts: Counter[str] = Counter()
         for run in runs:
             counts.update(run.get("coverage", {}).get(section, {}))
-        print(textwrap.fill(f"{section}: " + " ".join(f"{name}={count}" for name, count in counts.items() if count), 120,
-                            subsequent_indent="  ", break_on_hyphens=False))
+        print(
+            textwrap.fill(
+                f"{section}: " + " ".join(f"{name}={count}" for name, count in counts.items() if count),
+                120,
+                subsequent_indent="  ",
+                break_on_hyphens=False,
+            )
+        )
         requested = options.require_checks and section == "checks"
         if requested and not counts:
             failed = True
@@ -37,9 +46,13 @@ def main() -> int:
         if zeros := [name for name, count in counts.items() if count == 0]:
             required = requested or (not options.restricted and len(runs) >= enough)
             failed = failed or required
-            print(f"  {'FAILED, never reached' if required else 'not reached in this small or restricted sweep'}: {' '.join(zeros)}")
+            print(
+                f"  {'FAILED, never reached' if required else 'not reached in this small or restricted sweep'}: {' '.join(zeros)}"
+            )
     seconds, commits, reads = (sum(run.get(key, 0) for run in runs) for key in ("simulated_s", "commits", "reads"))
-    print(f"{len(runs)} seeds, {good} without a finding; {seconds / 3600:.1f} simulated hours, {commits} commits, {reads} reads")
+    print(
+        f"{len(runs)} seeds, {good} without a finding; {seconds / 3600:.1f} simulated hours, {commits} commits, {reads} reads"
+    )
     return int(failed)
 
 

@@ -1,4 +1,5 @@
 """clouds_test.py CAIRN CONTRACT_TEST [TEST]: archives and backups in Azurite and fake-gcs-server, which it installs and starts on loopback."""
+
 import base64
 import hashlib
 import hmac
@@ -30,7 +31,13 @@ class CloudTests:
         self.endpoint = f"http://127.0.0.1:{self.port}"
 
     def check(self, url, *flags):
-        return subprocess.run([CAIRN, "archive", "check", "--archive-url", url, *flags], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        return subprocess.run(
+            [CAIRN, "archive", "check", "--archive-url", url, *flags],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            check=False,
+        )
 
     def test_the_contract_of_a_store_holds(self):
         subprocess.run([CONTRACT_TEST, "--gtest_brief=1"], env=self.variables, check=True)
@@ -38,7 +45,9 @@ class CloudTests:
     def test_the_check_passes_and_names_a_missing_bucket(self):
         done = self.check(f"{self.scheme}://cairn/p", *self.flags)
         self.assertEqual(done.returncode, 0, done.stdout)
-        self.assertRegex(self.check(f"{self.scheme}://missing", *self.flags).stdout, "ContainerNotFound|create the bucket")
+        self.assertRegex(
+            self.check(f"{self.scheme}://missing", *self.flags).stdout, "ContainerNotFound|create the bucket"
+        )
 
     def test_a_cluster_that_has_lost_all_disks_is_restored(self):
         archive, backup = f"{self.scheme}://cairn/archive", f"{self.scheme}://cairn/backup"
@@ -47,7 +56,7 @@ class CloudTests:
         old.run("topic", "create", "t")
         for node in (1, 2, 3):
             old.run_until_ok("cluster", "transfer", "t", "0", "--to", str(node))
-            old.run("produce", "t", stdin="\n".join(RECORDS[10 * node - 10:10 * node]))
+            old.run("produce", "t", stdin="\n".join(RECORDS[10 * node - 10 : 10 * node]))
             old.run_until_ok("archive", "flush")
         old.run("backup", backup, "--verify-all", *self.flags)
         bundle = self.lab.directory / "bundle.tar.gz"
@@ -76,10 +85,23 @@ class AzureTest(CloudTests, unittest.TestCase):
             shutil.copytree(ROOT / "tests/archive/azurite", home, dirs_exist_ok=True)
             subprocess.run(["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts"], cwd=home, check=True)
         self.open_lab()
-        self.lab.start("azurite", [str(home / "node_modules/.bin/azurite-blob"), "--blobHost", "127.0.0.1", "--blobPort", str(self.port),
-                                   "--inMemoryPersistence", "--disableTelemetry"], self.lab.environment | {"AZURITE_ACCOUNTS": f"team:{self.secret}"})
+        self.lab.start(
+            "azurite",
+            [
+                str(home / "node_modules/.bin/azurite-blob"),
+                "--blobHost",
+                "127.0.0.1",
+                "--blobPort",
+                str(self.port),
+                "--inMemoryPersistence",
+                "--disableTelemetry",
+            ],
+            self.lab.environment | {"AZURITE_ACCOUNTS": f"team:{self.secret}"},
+        )
         wait_until(lambda: is_listening(self.port), "Azurite listens")
-        DIRECT.open(urllib.request.Request(f"{self.endpoint}/team/cairn?restype=container&{self.sas('wc')}", method="PUT")).close()
+        DIRECT.open(
+            urllib.request.Request(f"{self.endpoint}/team/cairn?restype=container&{self.sas('wc')}", method="PUT")
+        ).close()
         connection = f"AccountName=team;AccountKey={self.secret};BlobEndpoint={self.endpoint}/team;"
         self.variables = {"AZURE_STORAGE_CONNECTION_STRING": connection}
         self.flags = ("--archive-credentials-file", self.lab.write("connection", connection))
@@ -87,11 +109,15 @@ class AzureTest(CloudTests, unittest.TestCase):
     def sas(self, permissions):
         fields = {"sp": permissions, "ss": "b", "srt": "co", "se": "2099-01-01T00:00:00Z", "sv": "2020-02-10"}
         text = "team\n{sp}\n{ss}\n{srt}\n\n{se}\n\n\n{sv}\n".format(**fields)
-        return urllib.parse.urlencode(fields | {"sig": base64.b64encode(hmac.digest(self.key, text.encode(), hashlib.sha256))})
+        return urllib.parse.urlencode(
+            fields | {"sig": base64.b64encode(hmac.digest(self.key, text.encode(), hashlib.sha256))}
+        )
 
     def test_a_sas_token_works_and_a_missing_permission_is_named(self):
         for permissions, said in (("rwdl", ""), ("rwd", "SAS token needs the permissions")):
-            self.lab.write("connection", f"BlobEndpoint={self.endpoint}/team/;SharedAccessSignature={self.sas(permissions)}\r\n")
+            self.lab.write(
+                "connection", f"BlobEndpoint={self.endpoint}/team/;SharedAccessSignature={self.sas(permissions)}\r\n"
+            )
             done = self.check("az://cairn", *self.flags)
             self.assertEqual(done.returncode == 0, not said, done.stdout)
             self.assertIn(said, done.stdout)
@@ -103,17 +129,44 @@ class GoogleTest(CloudTests, unittest.TestCase):
 
     def setUp(self):
         if not (EMULATORS / "fake-gcs-server").exists():
-            subprocess.run(["go", "install", "github.com/fsouza/fake-gcs-server@v1.56.1"], env=os.environ | {"GOBIN": str(EMULATORS)}, check=True)
+            subprocess.run(
+                ["go", "install", "github.com/fsouza/fake-gcs-server@v1.56.1"],
+                env=os.environ | {"GOBIN": str(EMULATORS)},
+                check=True,
+            )
         self.open_lab()
         (self.lab.directory / "buckets/cairn").mkdir(parents=True)
-        self.lab.start("gcs", [str(EMULATORS / "fake-gcs-server"), "-scheme", "http", "-host", "127.0.0.1", "-port", str(self.port),
-                               "-backend", "memory", "-data", str(self.lab.directory / "buckets")])
+        self.lab.start(
+            "gcs",
+            [
+                str(EMULATORS / "fake-gcs-server"),
+                "-scheme",
+                "http",
+                "-host",
+                "127.0.0.1",
+                "-port",
+                str(self.port),
+                "-backend",
+                "memory",
+                "-data",
+                str(self.lab.directory / "buckets"),
+            ],
+        )
         wait_until(lambda: is_listening(self.port), "fake-gcs-server listens")
         key = subprocess.check_output(["openssl", "genrsa", "2048"], text=True)
-        account = {"type": "service_account", "client_email": "cairn@example.org", "private_key": key,
-                   "token_uri": self.serve_tokens(self.lab.write("key.pem", key))}
+        account = {
+            "type": "service_account",
+            "client_email": "cairn@example.org",
+            "private_key": key,
+            "token_uri": self.serve_tokens(self.lab.write("key.pem", key)),
+        }
         self.variables = {"STORAGE_EMULATOR_HOST": self.endpoint}
-        self.flags = ("--archive-endpoint", self.endpoint, "--archive-credentials-file", self.lab.write("account.json", json.dumps(account)))
+        self.flags = (
+            "--archive-endpoint",
+            self.endpoint,
+            "--archive-credentials-file",
+            self.lab.write("account.json", json.dumps(account)),
+        )
 
     def serve_tokens(self, key_file):
         class Tokens(http.server.BaseHTTPRequestHandler):

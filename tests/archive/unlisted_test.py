@@ -1,4 +1,5 @@
 """unlisted_test.py CAIRN [TEST]: archived topics are listed, and objects without a topic are reported and pruned."""
+
 import json
 import shutil
 import subprocess
@@ -20,7 +21,9 @@ class UnlistedTest(unittest.TestCase):
         wait_until(lambda: list(self.store.glob("*/metadata/*")), "the first topic list is written")
         self.cluster.run("topic", "create", "scratch")
         self.cluster.run("produce", "scratch", stdin="record")
-        self.folder = wait_until(lambda: list(self.store.glob("*/topics/scratch~*/0/0*")), "the record is uploaded")[0].parents[1]
+        self.folder = wait_until(lambda: list(self.store.glob("*/topics/scratch~*/0/0*")), "the record is uploaded")[
+            0
+        ].parents[1]
 
     def archive(self, *words):
         return subprocess.check_output([CAIRN, "archive", *words, "--archive-url", self.url], text=True)
@@ -33,7 +36,9 @@ class UnlistedTest(unittest.TestCase):
 
     def test_prune_deletes_only_topics_that_are_proven_gone(self):
         gone, newer = (shutil.copytree(self.folder, self.folder.with_name(f"scratch~{number}")) for number in (1, 99))
-        self.assertRegex(self.archive("verify"), r"UNLISTED .*scratch~1/ .*cairn archive prune.*\nUNLISTED .*scratch~99/ .*kept")
+        self.assertRegex(
+            self.archive("verify"), r"UNLISTED .*scratch~1/ .*cairn archive prune.*\nUNLISTED .*scratch~99/ .*kept"
+        )
         self.assertIn("would delete 1 ", self.archive("prune", "--dry-run"))
         self.assertIn("deleted 0 ", self.archive("prune", "another-topic"))
         self.assertEqual(json.loads(self.archive("prune", "--output", "json"))["deleted_objects"], 1)

@@ -2,6 +2,7 @@
 
 The node gets TLS, passwords and ACL rules. Every other command runs as a user with exactly the permissions that
 docs/ops/permissions.md states for it."""
+
 import os
 import re
 import subprocess
@@ -25,8 +26,16 @@ def user_for(*words: str) -> str:
     row = max(rows, key=len)
     user = re.sub(r"\W+", "-", row)
     if not (created := SECRETS / f"{user}.created").exists():
-        for command in (*secured.grants_for(user, row, "*"), ["user", "set", user, "--new-password-file", secured.password_file(SECRETS, user)]):
-            subprocess.run([CAIRN, *command, *access.login_flags(ADDRESS, "admin")], check=True, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+        for command in (
+            *secured.grants_for(user, row, "*"),
+            ["user", "set", user, "--new-password-file", secured.password_file(SECRETS, user)],
+        ):
+            subprocess.run(
+                [CAIRN, *command, *access.login_flags(ADDRESS, "admin")],
+                check=True,
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL,
+            )
         created.touch()
     return user
 
@@ -45,9 +54,17 @@ def registry_settings() -> dict[str, str]:
 
 def main(name: str, program: str, *words: str) -> None:
     if name == "curl":
-        user = user_for(*(("consume", "--queue") if any("/cairn.v1.Queues/" in word for word in words) else ("produce",)))
-        arguments = [*(re.sub(f"^(http://)?{ADDRESS}", f"https://{ADDRESS}", word) for word in words),
-                     "--fail-with-body", "--cacert", str(SECRETS / "ca.pem"), "--user", f"{user}:{access.password_of(user)}"]
+        user = user_for(
+            *(("consume", "--queue") if any("/cairn.v1.Queues/" in word for word in words) else ("produce",))
+        )
+        arguments = [
+            *(re.sub(f"^(http://)?{ADDRESS}", f"https://{ADDRESS}", word) for word in words),
+            "--fail-with-body",
+            "--cacert",
+            str(SECRETS / "ca.pem"),
+            "--user",
+            f"{user}:{access.password_of(user)}",
+        ]
     elif words[0] == "server":
         arguments = [*words, *secured.node_flags(CAIRN, SECRETS)]
     else:

@@ -1,4 +1,5 @@
 """Kafka clients at their default settings, while nodes stop and start. Run it with tests/schemas/run."""
+
 import asyncio
 import contextlib
 import os
@@ -26,13 +27,18 @@ GROUP, TRANSACTION = b"\0", b"\1"
 
 def name_coordinated_by(port, node_id, kind, prefix):
     with contextlib.closing(KafkaClient(port, None)) as client:
+
         def coordinator_of(name):
             response = client.ask(FIND_COORDINATOR, 1, text(name) + kind)
             error, message_bytes = struct.unpack_from(">hh", response, 4)
             return None if error else struct.unpack_from(">i", response, 8 + max(message_bytes, 0))[0]
 
         names = (f"{prefix}-{number}" for number in range(1000))
-        return next(name for name in names if wait_until(lambda name=name: coordinator_of(name), f"{name} has a coordinator") == node_id)
+        return next(
+            name
+            for name in names
+            if wait_until(lambda name=name: coordinator_of(name), f"{name} has a coordinator") == node_id
+        )
 
 
 class Processor:
@@ -65,6 +71,7 @@ class Processor:
 
     def start(self, pause_s):
         """The pause is the pace of the application."""
+
         def work():
             try:
                 self.transact()
@@ -94,8 +101,14 @@ class FailoverTest(unittest.TestCase):
         victim_id = ids[victim.name]
 
         def processors(kind):
-            return [Processor(cluster.address, name_coordinated_by(port, node_id, TRANSACTION, f"{kind}-{node_id}"),
-                              name_coordinated_by(port, victim_id, GROUP, f"{kind}-{node_id}")) for node_id in ids.values()]
+            return [
+                Processor(
+                    cluster.address,
+                    name_coordinated_by(port, node_id, TRANSACTION, f"{kind}-{node_id}"),
+                    name_coordinated_by(port, victim_id, GROUP, f"{kind}-{node_id}"),
+                )
+                for node_id in ids.values()
+            ]
 
         busy, idle = processors("busy"), processors("idle")
         for processor in busy + idle:
@@ -107,12 +120,17 @@ class FailoverTest(unittest.TestCase):
         for processor in busy:
             processor.await_commit("a busy producer commits after the kill")
         admin = AdminClient({"bootstrap.servers": cluster.nodes[0].address, "log_level": 0})
-        wait_until(lambda: victim_id not in admin.list_topics(timeout=LIMIT_S).brokers, "the node leaves the list of brokers")
+        wait_until(
+            lambda: victim_id not in admin.list_topics(timeout=LIMIT_S).brokers, "the node leaves the list of brokers"
+        )
         admin.list_consumer_groups(request_timeout=LIMIT_S).result()
 
         for processor in idle:
             # As its periodic refresh of the metadata would, this makes it drop the node.
-            wait_until(lambda one=processor: victim_id not in one.producer.list_topics("orders", LIMIT_S).brokers, "a producer drops the node")
+            wait_until(
+                lambda one=processor: victim_id not in one.producer.list_topics("orders", LIMIT_S).brokers,
+                "a producer drops the node",
+            )
             processor.start(pause_s=0.2)
         for processor in busy + idle:
             processor.await_commit("a producer commits after the node has left the list")
@@ -120,7 +138,9 @@ class FailoverTest(unittest.TestCase):
         for processor in busy + idle:
             processor.thread.join(LIMIT_S)
         expected = 3 * sum(processor.commits for processor in busy + idle)
-        wait_until(lambda: cluster.run("consume", "orders").count("order") == expected, "each committed record is read once")
+        wait_until(
+            lambda: cluster.run("consume", "orders").count("order") == expected, "each committed record is read once"
+        )
 
     def test_librdkafka_producers_survive_a_restart_of_all_nodes(self):
         cluster = Cairn(self.lab, "node", 3, without=["secured"])
@@ -159,12 +179,26 @@ class FailoverTest(unittest.TestCase):
         first.start_listening()
 
         errors = []
-        producer = Producer({"bootstrap.servers": first.address, "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-256",
-                             "sasl.username": "admin", "sasl.password": "password-of-all", "error_cb": errors.append, "log_level": 0})
+        producer = Producer(
+            {
+                "bootstrap.servers": first.address,
+                "security.protocol": "SASL_PLAINTEXT",
+                "sasl.mechanism": "SCRAM-SHA-256",
+                "sasl.username": "admin",
+                "sasl.password": "password-of-all",
+                "error_cb": errors.append,
+                "log_level": 0,
+            }
+        )
 
         async def partitions_for_aiokafka():
-            async with aiokafka.AIOKafkaProducer(bootstrap_servers=first.address, security_protocol="SASL_PLAINTEXT", sasl_mechanism="PLAIN",
-                                                 sasl_plain_username="admin", sasl_plain_password="password-of-all") as client:
+            async with aiokafka.AIOKafkaProducer(
+                bootstrap_servers=first.address,
+                security_protocol="SASL_PLAINTEXT",
+                sasl_mechanism="PLAIN",
+                sasl_plain_username="admin",
+                sasl_plain_password="password-of-all",
+            ) as client:
                 return await client.partitions_for("orders")
 
         with self.assertRaises(aiokafka.errors.KafkaConnectionError):

@@ -328,7 +328,11 @@ JAR_NAMES = {
         "ReplicaId": "id",
         "TopicName": "name",
     },
-    "DescribeCluster": {"BrokerId": "id", "ClusterAuthorizedOperations": "operations", "IncludeFencedBrokers": "with_fenced"},
+    "DescribeCluster": {
+        "BrokerId": "id",
+        "ClusterAuthorizedOperations": "operations",
+        "IncludeFencedBrokers": "with_fenced",
+    },
     "ListConfigResources": {"ConfigResources": "resources", "ResourceTypes": "kinds"},
     "DescribeTopicPartitions": {
         "EligibleLeaderReplicas": "eligible",
@@ -426,9 +430,7 @@ def write_messages(out):
                     if sort == "tagged" and not flexible:
                         continue
                     theirs, ours = struct_of(message._json["fields"], version, chance, sort == "tagged")
-                    encoded = message._struct.encode(
-                        theirs, version=version, compact=flexible, tagged=flexible
-                    )
+                    encoded = message._struct.encode(theirs, version=version, compact=flexible, tagged=flexible)
                     print(api, version, kind.lower(), sort, encoded.hex() or "-", ours, file=out)
 
 
@@ -449,7 +451,9 @@ def write_jar_messages(out, jar, common_names):
     chance = random.Random(1)
     for api, (first, last) in JAR_VERSIONS.items():
         NAMES.clear()
-        NAMES.update({**common_names, "ClusterAuthorizedOperations": "operations", "TopicAuthorizedOperations": "operations"})
+        NAMES.update(
+            {**common_names, "ClusterAuthorizedOperations": "operations", "TopicAuthorizedOperations": "operations"}
+        )
         NAMES.update(JAR_NAMES.get(api, {}))
         for kind in ("Request", "Response"):
             definition = read_definition(jar, api + kind)
@@ -491,7 +495,11 @@ def kio_struct_of(message, chance):
         value, text = kio_value_of(hints[field.name], field.metadata.get("kafka_type"), chance)
         theirs[field.name] = value
         # What a member has is called by what it means there.
-        names = {**KIO_NAMES, **TRANSACTION_NAMES, "topic_partitions": "owned" if message.__name__.endswith("HeartbeatRequest") else "topics"}
+        names = {
+            **KIO_NAMES,
+            **TRANSACTION_NAMES,
+            "topic_partitions": "owned" if message.__name__.endswith("HeartbeatRequest") else "topics",
+        }
         ours.append(f'"{names.get(field.name, field.name)}":{text}')
     return message(**theirs), "{" + ",".join(ours) + "}"
 

@@ -1,4 +1,5 @@
 """rolling_upgrade.py OLD NEW DIRECTORY - see tests/kafka/rolling_upgrade_test."""
+
 import os
 import random
 import re
@@ -17,7 +18,12 @@ NODES = 3
 PARTITIONS = 3
 KEYS = 300
 TOPIC = "table"
-SETTINGS = {"cleanup.policy": "compact", "segment.ms": "1000", "min.cleanable.dirty.ratio": "0.01", "delete.retention.ms": "1000"}
+SETTINGS = {
+    "cleanup.policy": "compact",
+    "segment.ms": "1000",
+    "min.cleanable.dirty.ratio": "0.01",
+    "delete.retention.ms": "1000",
+}
 
 
 class Writer(threading.Thread):
@@ -25,7 +31,9 @@ class Writer(threading.Thread):
 
     def __init__(self, servers):
         super().__init__(daemon=True)  # ends with the program when that fails
-        self.producer = Producer({"bootstrap.servers": servers, "enable.idempotence": True, "linger.ms": 5, "log_level": 2})
+        self.producer = Producer(
+            {"bootstrap.servers": servers, "enable.idempotence": True, "linger.ms": 5, "log_level": 2}
+        )
         self.table = {}
         self.written = 0
         self.errors = []
@@ -46,8 +54,12 @@ class Writer(threading.Thread):
                 self.written += 1
                 key = f"key-{dice.randrange(KEYS)}"
                 value = None if dice.random() < 0.1 else f"{self.written} {'x' * 80}"
-                self.producer.produce(TOPIC, key=key, value=value,
-                                      on_delivery=lambda error, _, key=key, value=value: self.acknowledged(key, value, error))
+                self.producer.produce(
+                    TOPIC,
+                    key=key,
+                    value=value,
+                    on_delivery=lambda error, _, key=key, value=value: self.acknowledged(key, value, error),
+                )
             self.producer.poll(0)
             time.sleep(0.01)
         self.producer.flush()
@@ -55,7 +67,9 @@ class Writer(threading.Thread):
 
 def read(servers):
     """The table as a reader from the beginning finds it, and how many records that took."""
-    consumer = Consumer({"bootstrap.servers": servers, "group.id": "reader", "auto.offset.reset": "error", "log_level": 2})
+    consumer = Consumer(
+        {"bootstrap.servers": servers, "group.id": "reader", "auto.offset.reset": "error", "log_level": 2}
+    )
     ends = {p: consumer.get_watermark_offsets(TopicPartition(TOPIC, p), timeout=30)[1] for p in range(PARTITIONS)}
     consumer.assign([TopicPartition(TOPIC, p, 0) for p in range(PARTITIONS)])
     table, records = {}, 0
@@ -75,8 +89,12 @@ def read(servers):
 
 def check_transactions(old, servers, directory):
     """The earlier program reads, backs up and restores only the committed records."""
+
     def run_old(*arguments):
-        return subprocess.run([old, *arguments, "--addr", servers], capture_output=True, text=True, check=True).stdout.split()
+        return subprocess.run(
+            [old, *arguments, "--addr", servers], capture_output=True, text=True, check=True
+        ).stdout.split()
+
     run_old("topic", "create", "payments")
     producer = Producer({"bootstrap.servers": servers, "transactional.id": "payments", "log_level": 2})
     producer.init_transactions(60)
@@ -103,7 +121,9 @@ def check_rollback(old, new, node):
     """A node alone serves its record with the earlier program again. After a kill, a program before 0.5 rejects the journal."""
     node.program = new
     node.start_ready()
-    subprocess.run([new, "produce", "default", "--addr", node.address], input=b"journaled\n", capture_output=True, check=True)
+    subprocess.run(
+        [new, "produce", "default", "--addr", node.address], input=b"journaled\n", capture_output=True, check=True
+    )
     node.stop()
     node.program = old
     if is_before_0_5(old):
@@ -123,7 +143,9 @@ def is_before_0_5(program):
 
 def check_file(new, nodes):
     for node in nodes:
-        read = subprocess.check_output([new, "consume", "file", "--format", "raw", "--linearizable", "--addr", node.address])
+        read = subprocess.check_output(
+            [new, "consume", "file", "--format", "raw", "--linearizable", "--addr", node.address]
+        )
         if read != Path(new).read_bytes():
             sys.exit(f"FAILED: the file differs at {node.name}")
     print(f"all nodes serve the file of {len(read)} bytes")
@@ -136,19 +158,35 @@ def check_confirmations(node):
 
 def check_idle(nodes):
     """Idle partitions keep their leaders while nodes of both versions exchange heartbeats."""
+
     def stays_stable():
         def disturbances():
-            return [node.metric(name) for node in nodes for name in ("cairn_raft_leader_changes_total", "cairn_peer_disconnects_total")]
+            return [
+                node.metric(name)
+                for node in nodes
+                for name in ("cairn_raft_leader_changes_total", "cairn_peer_disconnects_total")
+            ]
+
         before, messages = disturbances(), nodes[-1].metric("cairn_peer_messages_received_total")
-        wait_until(lambda: nodes[-1].metric("cairn_peer_messages_received_total") > messages + 3000, "the last node gets messages", 300)
+        wait_until(
+            lambda: nodes[-1].metric("cairn_peer_messages_received_total") > messages + 3000,
+            "the last node gets messages",
+            300,
+        )
         return disturbances() == before
+
     wait_until(stays_stable, "leaders are stable", 300)
 
 
 def check_queue(new, node, all_have_queues):
     """A program before 0.5 cannot read the records of queues, so none may be written while one runs."""
-    done = subprocess.run([new, "consume", TOPIC, "--queue", "workers", "--count", "1", "--addr", node.address],
-                          capture_output=True, text=True, timeout=60, check=False)
+    done = subprocess.run(
+        [new, "consume", TOPIC, "--queue", "workers", "--count", "1", "--addr", node.address],
+        capture_output=True,
+        text=True,
+        timeout=60,
+        check=False,
+    )
     if (done.returncode == 0) != all_have_queues:
         sys.exit(f"FAILED: a worker exits with {done.returncode} after the upgrade of {node.name}: {done.stderr}")
     print(done.stderr.strip() or "a worker gets a job")
@@ -174,13 +212,18 @@ def main(old, new, directory):
             check_queue(new, node, node is nodes[-1] or not is_before_0_5(old))
             check_confirmations(node)
             check_file(new, nodes)
-        wait_until(lambda: min(node.metric("cairn_compaction_removed_records_total") for node in nodes) >= writer.written / 2,
-                   "each node has removed half of the records", 300)
+        wait_until(
+            lambda: min(node.metric("cairn_compaction_removed_records_total") for node in nodes) >= writer.written / 2,
+            "each node has removed half of the records",
+            300,
+        )
         writer.ends.set()
         writer.join()
         table, records = read(servers)
         wrong = [key for key in table.keys() | writer.table.keys() if table.get(key) != writer.table.get(key)]
-        print(f"{writer.written} records written, {len(writer.errors)} refused, {records} left for {len(table)} keys, {len(wrong)} of them wrong")
+        print(
+            f"{writer.written} records written, {len(writer.errors)} refused, {records} left for {len(table)} keys, {len(wrong)} of them wrong"
+        )
         if wrong or writer.errors:
             sys.exit(f"FAILED: {sorted(wrong)[:5]} {writer.errors[:3]}")
         check_transactions(old, servers, directory)

@@ -1,4 +1,5 @@
 """schema_registry.py CAIRN DIRECTORY — see schema_registry_test. The registry is a stand-in on loopback that requires TLS and a password."""
+
 import base64
 import datetime
 import decimal
@@ -49,10 +50,21 @@ class Registry(http.server.BaseHTTPRequestHandler):
         if schema not in schemas:
             schemas.append(schema)
         number = schemas.index(schema) + 1
-        self.reply(200, {**schema, "id": number, "version": number, "subject": urllib.parse.unquote(self.path.split("?")[0].split("/")[2])})
+        self.reply(
+            200,
+            {
+                **schema,
+                "id": number,
+                "version": number,
+                "subject": urllib.parse.unquote(self.path.split("?")[0].split("/")[2]),
+            },
+        )
 
     def do_GET(self):
-        if self.headers["Authorization"] not in ("Basic " + base64.b64encode(b"reader:secret").decode(), "Bearer token"):
+        if self.headers["Authorization"] not in (
+            "Basic " + base64.b64encode(b"reader:secret").decode(),
+            "Bearer token",
+        ):
             return self.reply(401, {"error_code": 401})
         if self.path.startswith("/associations"):  # the serializers ask first
             return self.reply(404, {"error_code": 404, "message": "not found"})
@@ -60,7 +72,9 @@ class Registry(http.server.BaseHTTPRequestHandler):
         lookups.append(self.path)
         if number == HANGS:
             return release.wait()
-        return self.reply(200, schemas[number - 1]) if number <= len(schemas) else self.reply(404, {"error_code": 40403})
+        return (
+            self.reply(200, schemas[number - 1]) if number <= len(schemas) else self.reply(404, {"error_code": 40403})
+        )
 
 
 def cairn(*words):
@@ -70,7 +84,9 @@ def cairn(*words):
 def protobuf_order():
     (WORK / "shop").mkdir()
     (WORK / "shop/customer.proto").write_text('syntax = "proto3"; package shop; message Customer { string name = 1; }')
-    (WORK / "order.proto").write_text("""syntax = "proto3"; package shop; import "shop/customer.proto"; import "google/protobuf/timestamp.proto";
+    (
+        WORK / "order.proto"
+    ).write_text("""syntax = "proto3"; package shop; import "shop/customer.proto"; import "google/protobuf/timestamp.proto";
         message Refund {} message Order { int32 id = 1; Customer customer = 2; google.protobuf.Timestamp at = 3; bool gift = 4; }""")
     subprocess.run(["protoc", "-I.", "-oall.desc", "shop/customer.proto", "order.proto"], cwd=WORK, check=True)
     pool = descriptor_pool.Default()
@@ -80,23 +96,41 @@ def protobuf_order():
 
 
 def check(address, url, flags):
-    client = SchemaRegistryClient({"url": url, "basic.auth.user.info": "reader:secret", "ssl.ca.location": str(WORK / "ca.pem")})
+    client = SchemaRegistryClient(
+        {"url": url, "basic.auth.user.info": "reader:secret", "ssl.ca.location": str(WORK / "ca.pem")}
+    )
     order = protobuf_order()
-    avro = {"type": "record", "name": "Order", "fields": [
-        {"name": "id", "type": "int"}, {"name": "at", "type": {"type": "long", "logicalType": "timestamp-millis"}},
-        {"name": "price", "type": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}}]}
+    avro = {
+        "type": "record",
+        "name": "Order",
+        "fields": [
+            {"name": "id", "type": "int"},
+            {"name": "at", "type": {"type": "long", "logicalType": "timestamp-millis"}},
+            {"name": "price", "type": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}},
+        ],
+    }
     at = datetime.datetime(2026, 11, 22, 10, tzinfo=datetime.UTC)
     written = [
         (AvroSerializer(client, json.dumps(avro)), {"id": 1, "at": at, "price": decimal.Decimal("-12.30")}),
-        (ProtobufSerializer(order, client), order(id=2, customer={"name": "Ann"}, at=timestamp_pb2.Timestamp(seconds=int(at.timestamp())))),
-        (JSONSerializer('{"title":"Order","type":"object"}', client), {"id": 3})]
-    expected = [{"id": 1, "at": "2026-11-22T10:00:00Z", "price": "-12.30"},
-                {"id": 2, "customer": {"name": "Ann"}, "at": "2026-11-22T10:00:00Z", "gift": False}, {"id": 3}] * 3
+        (
+            ProtobufSerializer(order, client),
+            order(id=2, customer={"name": "Ann"}, at=timestamp_pb2.Timestamp(seconds=int(at.timestamp()))),
+        ),
+        (JSONSerializer('{"title":"Order","type":"object"}', client), {"id": 3}),
+    ]
+    expected = [
+        {"id": 1, "at": "2026-11-22T10:00:00Z", "price": "-12.30"},
+        {"id": 2, "customer": {"name": "Ann"}, "at": "2026-11-22T10:00:00Z", "gift": False},
+        {"id": 3},
+    ] * 3
     keys = AvroSerializer(client, '"string"')
     producer = Producer({"bootstrap.servers": address})
     for number, (serializer, value) in enumerate(written * 3):
-        producer.produce("default", serializer(value, SerializationContext("default", MessageField.VALUE)),
-                         keys(f"order-{number}", SerializationContext("default", MessageField.KEY)))
+        producer.produce(
+            "default",
+            serializer(value, SerializationContext("default", MessageField.VALUE)),
+            keys(f"order-{number}", SerializationContext("default", MessageField.KEY)),
+        )
     for topic, number in (("unknown", 77), ("hangs", HANGS)):
         cairn("topic", "create", topic, "--addr", address)
         producer.produce(topic, number.to_bytes(5, "big") + b"x")
@@ -117,7 +151,10 @@ def check(address, url, flags):
 
     lookups.clear()
     assert [json.loads(record["value_json"]) for record in get("/records.json?topic=default")["records"]] == expected
-    assert [record["offset"] for record in get("/search.json?topic=default&field=customer.name&text=ann&order=newest")["records"]] == [7, 4, 1]
+    assert [
+        record["offset"]
+        for record in get("/search.json?topic=default&field=customer.name&text=ann&order=newest")["records"]
+    ] == [7, 4, 1]
     assert len(lookups) == len(set(lookups)), lookups
 
     assert "does not have /schemas/ids/77" in consume("unknown", *flags).stderr
@@ -139,7 +176,14 @@ def main():
     threading.Thread(target=registry.serve_forever, daemon=True).start()
     url = f"https://127.0.0.1:{registry.server_port}"
     (WORK / "credentials").write_text("reader:secret\n")
-    flags = ["--schema-registry-url", url, "--schema-registry-credentials-file", WORK / "credentials", "--schema-registry-ca-file", WORK / "ca.pem"]
+    flags = [
+        "--schema-registry-url",
+        url,
+        "--schema-registry-credentials-file",
+        WORK / "credentials",
+        "--schema-registry-ca-file",
+        WORK / "ca.pem",
+    ]
     with Lab(CAIRN, WORK) as lab:
         node = Cairn(lab, "node", flags=tuple(map(str, flags)), without=["secured"])  # these clients do not log in
         try:

@@ -1,4 +1,5 @@
 """Slow and long-lived clients. See tests/kafka/slow_clients_test. The sleeps are the pace of a client."""
+
 import asyncio
 import json
 import os
@@ -33,7 +34,11 @@ def join_request(group, session_ms):
 
 def post(method, request):
     body = json.dumps(request).encode()
-    return b"POST /%s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s" % (method.encode(), len(body), body)
+    return b"POST /%s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s" % (
+        method.encode(),
+        len(body),
+        body,
+    )
 
 
 @contextmanager
@@ -76,12 +81,20 @@ class SlowClientsTest(unittest.TestCase):
 
     def assert_others_are_served(self, size):
         value = "x" * size
-        subprocess.run(["kcat", "-P", "-b", self.node.address, "-t", "local"], input=value, text=True, timeout=LIMIT_S, check=True)
+        subprocess.run(
+            ["kcat", "-P", "-b", self.node.address, "-t", "local"], input=value, text=True, timeout=LIMIT_S, check=True
+        )
         self.assertEqual(len(read_records(self.node.address, "local")), 1)
         self.assertEqual(self.cluster.run("consume", "local"), value + "\n")
         request = {"group": "local", "topics": ["local"], "worker": "w"}
-        job, = wait_until(lambda: self.cluster.call_until_ok("cairn.v1.Queues/Receive", request)["jobs"], "the job arrives")
-        request = {"group": "local", "worker": "w", "acknowledgements": [{"topic": "local", "offset": job["offset"], "action": "ACCEPT"}]}
+        (job,) = wait_until(
+            lambda: self.cluster.call_until_ok("cairn.v1.Queues/Receive", request)["jobs"], "the job arrives"
+        )
+        request = {
+            "group": "local",
+            "worker": "w",
+            "acknowledgements": [{"topic": "local", "offset": job["offset"], "action": "ACCEPT"}],
+        }
         self.assertEqual(self.cluster.call("cairn.v1.Queues/Acknowledge", request)["refused"], [])
 
     def test_slow_uploads_delay_only_each_other_and_all_finish(self):
@@ -91,7 +104,7 @@ class SlowClientsTest(unittest.TestCase):
 
         def upload():
             for client in clients:
-                client.socket.sendall(frame[sent[0]:sent[0] + 4000])
+                client.socket.sendall(frame[sent[0] : sent[0] + 4000])
             sent[0] += 4000
 
         with repeating(upload):
@@ -99,13 +112,16 @@ class SlowClientsTest(unittest.TestCase):
             self.assert_others_are_served(900_000)
             self.assertEqual(self.waiting("kafka_requests"), 5)
         for client in clients:
-            threading.Thread(target=client.socket.sendall, args=(frame[sent[0]:],)).start()
+            threading.Thread(target=client.socket.sendall, args=(frame[sent[0] :],)).start()
         wait_until(lambda: self.cluster.ends("bulk") == [len(clients)], "all are stored")
 
     def test_only_a_stalled_download_is_disconnected(self):
         self.start()
         self.kafka().ask(0, 7, produce_request("bulk", batch_of(bytes(7_500_000))))
-        fetch = sized(struct.pack(">hhihiiiib", 1, 4, 1, -1, -1, 60_000, 1, 1, 0) + array(text("bulk") + array(struct.pack(">iqi", 0, 0, 1))))
+        fetch = sized(
+            struct.pack(">hhihiiiib", 1, 4, 1, -1, -1, 60_000, 1, 1, 0)
+            + array(text("bulk") + array(struct.pack(">iqi", 0, 0, 1)))
+        )
         links, left = [self.narrow_socket() for _ in range(6)], {}
         for link in links[:4]:
             link.sendall(fetch)
@@ -136,14 +152,16 @@ class SlowClientsTest(unittest.TestCase):
         stalled.sendall(request[:100_000])
         response = b""
         for _ in range(4 * (STALL_LIMIT_S + 3)):
-            request = request[upload.send(request[:4000]):]
+            request = request[upload.send(request[:4000]) :]
             response += download.recv(8000)
             time.sleep(0.25)
         upload.sendall(request)
         self.assertIn(b" 200 ", upload.recv(100))
         head, body = response.split(b"\r\n\r\n")
         with download.makefile("rb") as rest:
-            self.assertIn("record", json.loads(body + rest.read(int(re.search(rb"Length: (\d+)", head)[1]) - len(body))))
+            self.assertIn(
+                "record", json.loads(body + rest.read(int(re.search(rb"Length: (\d+)", head)[1]) - len(body)))
+            )
         self.assertEqual(stalled.recv(100), b"")
 
     def test_5000_waiting_workers_leave_a_node_with_one_gibibyte_usable(self):
@@ -165,8 +183,14 @@ class SlowClientsTest(unittest.TestCase):
 
     def test_forgotten_producers_continue(self):
         self.start()
-        kafkajs = self.enterContext(subprocess.Popen(["node", f"{os.environ['CLIENTS']}/npm/lines.js", self.node.address, "bulk"],
-                                                     stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+        kafkajs = self.enterContext(
+            subprocess.Popen(
+                ["node", f"{os.environ['CLIENTS']}/npm/lines.js", self.node.address, "bulk"],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                text=True,
+            )
+        )
 
         def crowd_out():
             client = self.kafka()
@@ -178,7 +202,9 @@ class SlowClientsTest(unittest.TestCase):
                         responses.read(int.from_bytes(responses.read(4)))
 
         async def send_rarely():
-            async with aiokafka.AIOKafkaProducer(bootstrap_servers=self.node.address, enable_idempotence=True) as producer:
+            async with aiokafka.AIOKafkaProducer(
+                bootstrap_servers=self.node.address, enable_idempotence=True
+            ) as producer:
                 for value in ("first", "second", "third"):
                     await producer.send_and_wait("bulk", value.encode())
                     print(value, file=kafkajs.stdin, flush=True)
@@ -193,17 +219,32 @@ class SlowClientsTest(unittest.TestCase):
         self.start("--group-min-session-timeout-ms", "500", "--group-max-session-timeout-ms", "5s")
         self.cluster.run("produce", "local", stdin="one\n")
         settings = {"bootstrap.servers": self.node.address}
-        with closing(Consumer(settings | {"group.id": "brief", "session.timeout.ms": 2000, "heartbeat.interval.ms": 100,
-                                          "auto.offset.reset": "earliest"})) as consumer:
+        with closing(
+            Consumer(
+                settings
+                | {
+                    "group.id": "brief",
+                    "session.timeout.ms": 2000,
+                    "heartbeat.interval.ms": 100,
+                    "auto.offset.reset": "earliest",
+                }
+            )
+        ) as consumer:
             consumer.subscribe(["local"])
             self.assertEqual(consumer.poll(LIMIT_S).value(), b"one")
         self.assertEqual(self.cluster.run("consume", "local", "--group", "native", "-n", "1"), "one\n")
-        errors = [int.from_bytes(self.kafka().ask(11, 4, join_request("brief", ms))[4:6]) for ms in (499, 500, 5000, 5001)]
-        self.assertEqual(errors, [INVALID_SESSION_TIMEOUT, MEMBER_ID_REQUIRED, MEMBER_ID_REQUIRED, INVALID_SESSION_TIMEOUT])
+        errors = [
+            int.from_bytes(self.kafka().ask(11, 4, join_request("brief", ms))[4:6]) for ms in (499, 500, 5000, 5001)
+        ]
+        self.assertEqual(
+            errors, [INVALID_SESSION_TIMEOUT, MEMBER_ID_REQUIRED, MEMBER_ID_REQUIRED, INVALID_SESSION_TIMEOUT]
+        )
         admin = AdminClient(settings)
-        described, = admin.describe_configs([ConfigResource("broker", "1")]).values()
+        (described,) = admin.describe_configs([ConfigResource("broker", "1")]).values()
         names = ("group.min.session.timeout.ms", "group.max.session.timeout.ms", "advertised.listeners")
-        self.assertEqual([described.result()[name].value for name in names], ["500", "5000", f"PLAINTEXT://{self.node.address}"])
+        self.assertEqual(
+            [described.result()[name].value for name in names], ["500", "5000", f"PLAINTEXT://{self.node.address}"]
+        )
 
     def test_commits_without_a_generation_get_the_errors_of_apache_kafka(self):
         self.start()
@@ -211,13 +252,18 @@ class SlowClientsTest(unittest.TestCase):
         def errors_of(client):
             def commit(group, member):
                 offsets = array(text("local") + array(bytes(12) + text("")))
-                return int.from_bytes(client.ask(8, 5, text(group) + struct.pack(">i", -1) + text(member) + offsets)[-2:])
+                return int.from_bytes(
+                    client.ask(8, 5, text(group) + struct.pack(">i", -1) + text(member) + offsets)[-2:]
+                )
 
             client.ask(3, 1, array(text("local")))
-            wait_until(lambda: not any(client.commit(f"warm-{number}", "local") for number in range(100)), "the coordinators run")
+            wait_until(
+                lambda: not any(client.commit(f"warm-{number}", "local") for number in range(100)),
+                "the coordinators run",
+            )
             errors = {"unknown group": commit("g", "stranger"), "empty group": commit("g", "stranger")}
             joined = client.ask(11, 1, join_request("g", 60_000))
-            member = joined[15:15 + int.from_bytes(joined[13:15])].decode()
+            member = joined[15 : 15 + int.from_bytes(joined[13:15])].decode()
             client.ask(14, 0, text("g") + joined[2:6] + text(member) + array())
             errors |= {"stranger": commit("g", "stranger"), "member": commit("g", member), "nobody": commit("g", "")}
             client.ask(13, 0, text("g") + text(member))

@@ -1,4 +1,5 @@
 """The condition `aged`: gives a new cluster the history of one that has run for months."""
+
 import contextlib
 import signal
 import ssl
@@ -33,13 +34,19 @@ def connect(port: int, login: Sequence[str]) -> KafkaClient:
 
 def force_snapshot(nodes: list["Node"], login: Sequence[str] = ()) -> None:
     """Sets and removes quotas until each of the nodes has written a new metadata snapshot. The settings end as they began."""
+
     def versions() -> list[int]:
-        return [path.stat().st_mtime_ns if path.exists() else 0 for path in (node.data / "controller/metadata.snapshot" for node in nodes)]
+        return [
+            path.stat().st_mtime_ns if path.exists() else 0
+            for path in (node.data / "controller/metadata.snapshot" for node in nodes)
+        ]
 
     def change(removes: bool) -> bool:
         for number, client in enumerate(clients):
             entity = array(text("client-id") + text(f"aged-{number}"))
-            client.send(49, 0, array(entity + array(text("producer_byte_rate") + struct.pack(">d?", 1e9, removes))) + b"\0")
+            client.send(
+                49, 0, array(entity + array(text("producer_byte_rate") + struct.pack(">d?", 1e9, removes))) + b"\0"
+            )
         return {client.receive()[8:10] for client in clients} == {b"\0\0"}
 
     before = versions()
@@ -60,7 +67,9 @@ def topics_of(cluster: "Cairn") -> tuple[str, str]:
 def write_history(cluster: "Cairn", nodes: list["Node"]) -> None:
     """Afterwards, a node that acts on its snapshot loses records of both topics, which `verify` notices."""
     trimmed, recreated = topics_of(cluster)
-    cluster.run("topic", "create", trimmed, recreated, "--partitions", "1", "--segment-bytes", "64KiB", "--retention-ms", "1000")
+    cluster.run(
+        "topic", "create", trimmed, recreated, "--partitions", "1", "--segment-bytes", "64KiB", "--retention-ms", "1000"
+    )
     cluster.run("produce", recreated, stdin="of the deleted topic\n")
     force_snapshot(nodes, cluster.as_user("operator").login)
     cluster.run("topic", "alter", trimmed, "--retention-ms", "-1")
@@ -84,4 +93,6 @@ def age(cluster: "Cairn") -> None:
 def verify(cluster: "Cairn") -> None:
     for topic, expected in zip(topics_of(cluster), (RECORDS[TRIMMED:], RECORDS), strict=True):
         found = cluster.run("consume", topic, "--linearizable").split()
-        assert found == expected, f"{topic} has {len(found)} records, which differ from the {len(expected)} that it must keep"
+        assert found == expected, (
+            f"{topic} has {len(found)} records, which differ from the {len(expected)} that it must keep"
+        )

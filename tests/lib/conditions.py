@@ -1,4 +1,5 @@
 """The production conditions of tests/README.md: their names, and the environment that switches them on."""
+
 import hashlib
 import os
 import subprocess
@@ -28,13 +29,33 @@ def build_library() -> Path:
     if not library.exists():
         library.parent.mkdir(parents=True, exist_ok=True)
         partial = library.with_suffix(f".{os.getpid()}")  # concurrent tests may build it, too
-        subprocess.run(["cc", "-shared", "-fPIC", "-O2", "-U_FORTIFY_SOURCE", "-Wall", "-Wextra", "-Werror", "-o", partial, source], check=True)
+        subprocess.run(
+            [
+                "cc",
+                "-shared",
+                "-fPIC",
+                "-O2",
+                "-U_FORTIFY_SOURCE",
+                "-Wall",
+                "-Wextra",
+                "-Werror",
+                "-o",
+                partial,
+                source,
+            ],
+            check=True,
+        )
         partial.replace(library)
     return library
 
 
 def variables(chosen: frozenset[str]) -> dict[str, str]:
-    result = {"CAIRN_CONDITIONS": ",".join(sorted(chosen)), "CAIRN_CONDITIONS_SEED": os.environ.get("CAIRN_CONDITIONS_SEED", "1")}
+    result = {
+        "CAIRN_CONDITIONS": ",".join(sorted(chosen)),
+        "CAIRN_CONDITIONS_SEED": os.environ.get("CAIRN_CONDITIONS_SEED", "1"),
+    }
     if chosen & {"cloud", "busy"}:
-        result["LD_PRELOAD"] = " ".join(dict.fromkeys([*os.environ.get("LD_PRELOAD", "").split(), str(build_library())]))
+        result["LD_PRELOAD"] = " ".join(
+            dict.fromkeys([*os.environ.get("LD_PRELOAD", "").split(), str(build_library())])
+        )
     return result

@@ -1,4 +1,5 @@
 """conditions_test.py CAIRN: each condition has its effect, so that a test under it proves something."""
+
 import re
 import signal
 import sys
@@ -26,10 +27,21 @@ class ConditionsTest(unittest.TestCase):
 
     def test_cloud_delays_requests_to_a_bucket(self):
         lab = self.enterContext(Lab(CAIRN))
-        port = lab.start("store", [sys.executable, "-u", "-m", "http.server", "--bind", "127.0.0.1", "0"]).await_output(r"port (\d+) ")[1]
+        port = lab.start("store", [sys.executable, "-u", "-m", "http.server", "--bind", "127.0.0.1", "0"]).await_output(
+            r"port (\d+) "
+        )[1]
         credentials = lab.write("credentials", "[default]\naws_access_key_id=test\naws_secret_access_key=test\n")
-        sleeps = self.traced("cloud", "--archive-url", "s3://bucket/a", "--archive-endpoint", f"http://127.0.0.1:{port}",
-                             "--archive-region", "us-east-1", "--archive-credentials-file", credentials)
+        sleeps = self.traced(
+            "cloud",
+            "--archive-url",
+            "s3://bucket/a",
+            "--archive-endpoint",
+            f"http://127.0.0.1:{port}",
+            "--archive-region",
+            "us-east-1",
+            "--archive-credentials-file",
+            credentials,
+        )
         wait_until(lambda: STORE_NS in sleeps(), "a request is delayed")
 
     def test_busy_pauses_for_random_times(self):
@@ -52,7 +64,11 @@ class ConditionsTest(unittest.TestCase):
         cluster.run("topic", "create", "orders")
         cluster.run("produce", "orders", stdin="one\n")
         self.assertEqual(len(read_records(cluster.address, "orders")), 1)
-        for user, *words in (("consumer", "produce", "orders"), ("producer", "consume", "orders"), ("observer", "topic", "create", "other")):
+        for user, *words in (
+            ("consumer", "produce", "orders"),
+            ("producer", "consume", "orders"),
+            ("observer", "topic", "create", "other"),
+        ):
             cluster.as_user(user).fails(*words, stdin="two\n", saying="not permitted")
 
     def test_a_crash_fails_the_lab_even_after_a_restart(self):

@@ -1,4 +1,5 @@
 """Clusters of cairn and Apache Kafka on 127.0.0.1, for all Python tests and benchmarks. See tests/README.md."""
+
 import copy
 import json
 import re
@@ -25,8 +26,22 @@ from processes import (
     wait_until,
 )
 
-__all__ = ["ENVIRONMENT", "HTTP", "LIMIT_S", "ROOT", "Cairn", "Kafka", "Lab", "Node", "Process", "free_ports", "is_listening",
-           "read_metrics", "read_records", "wait_until"]
+__all__ = [
+    "ENVIRONMENT",
+    "HTTP",
+    "LIMIT_S",
+    "ROOT",
+    "Cairn",
+    "Kafka",
+    "Lab",
+    "Node",
+    "Process",
+    "free_ports",
+    "is_listening",
+    "read_metrics",
+    "read_records",
+    "wait_until",
+]
 
 SETTLE_LIMIT_S = 300  # the balancer waits before it uses a node that has restarted
 # In these commands, --user names the subject.
@@ -38,8 +53,17 @@ class Cairn:
 
     `login` holds the client flags for a cluster with security settings of its own, to which `secured` does not apply."""
 
-    def __init__(self, lab: Lab, name: str, nodes: int = 1, flags: tuple[str, ...] = (), login: tuple[str, ...] = (), *,
-                 without: Iterable[str] = (), prepare: Callable[[Node], object] | None = None) -> None:
+    def __init__(
+        self,
+        lab: Lab,
+        name: str,
+        nodes: int = 1,
+        flags: tuple[str, ...] = (),
+        login: tuple[str, ...] = (),
+        *,
+        without: Iterable[str] = (),
+        prepare: Callable[[Node], object] | None = None,
+    ) -> None:
         self.lab, self.name, self.login = lab, name, login
         self.conditions = lab.conditions - conditions.parse(without) - ({"secured"} if login else set())
         if omitted := lab.conditions - self.conditions:
@@ -73,7 +97,11 @@ class Cairn:
     def node_ids(self) -> dict[str, int]:
         """Of the active nodes, by name; none while the cluster does not respond."""
         done = self.attempt("cluster", "status", "--output", "json")
-        return {row["name"]: row["id"] for row in json.loads(done.stdout)["nodes"] if row["state"] == "active"} if done.returncode == 0 else {}
+        return (
+            {row["name"]: row["id"] for row in json.loads(done.stdout)["nodes"] if row["state"] == "active"}
+            if done.returncode == 0
+            else {}
+        )
 
     def as_user(self, user: str) -> Self:
         """A view whose commands run as that user of the condition `secured`."""
@@ -134,11 +162,15 @@ class Cairn:
         return login if "--from" in words else ("--from", source, *login)
 
     def attempt(self, *words: str, stdin: str = "") -> "subprocess.CompletedProcess[str]":
-        return subprocess.run(self.command(*words), input=stdin, capture_output=True, text=True, env=self.lab.environment, check=False)
+        return subprocess.run(
+            self.command(*words), input=stdin, capture_output=True, text=True, env=self.lab.environment, check=False
+        )
 
     def run(self, *words: str, stdin: str = "") -> str:
         done = self.attempt(*words, stdin=stdin)
-        assert done.returncode == 0, f"cairn {' '.join(words)} exited with {done.returncode}:\n{done.stdout}{done.stderr}"
+        assert done.returncode == 0, (
+            f"cairn {' '.join(words)} exited with {done.returncode}:\n{done.stdout}{done.stderr}"
+        )
         return done.stdout
 
     def run_until_ok(self, *words: str, saying: str = "", limit_s: float = LIMIT_S) -> str:
@@ -161,7 +193,9 @@ class Cairn:
     def fails(self, *words: str, stdin: str = "", saying: str) -> None:
         done = self.attempt(*words, stdin=stdin)
         said = done.stdout + done.stderr
-        assert done.returncode == 1 and re.search(saying, said), f"cairn {' '.join(words)} exited with {done.returncode}:\n{said}"
+        assert done.returncode == 1 and re.search(saying, said), (
+            f"cairn {' '.join(words)} exited with {done.returncode}:\n{said}"
+        )
 
     def json(self, *words: str) -> Any:
         return json.loads(self.run(*words, "--output", "json"))
@@ -175,14 +209,23 @@ class Cairn:
         """Calls a gRPC method over plain HTTP, and returns the response or the error."""
         user = "operator" if "mirror" in request else secured.user_for(method)
         try:
-            return json.load(open_http(self.ports[0], f"/{method}", user, json.dumps(request).encode(),
-                                       headers={"content-type": "application/json"}))
+            return json.load(
+                open_http(
+                    self.ports[0],
+                    f"/{method}",
+                    user,
+                    json.dumps(request).encode(),
+                    headers={"content-type": "application/json"},
+                )
+            )
         except urllib.error.HTTPError as error:
             return json.load(error)
 
     def call_until_ok(self, method: str, request: dict[str, Any]) -> Any:
         """Repeats a call while it fails, as it may while a group coordinator starts."""
-        return wait_until(lambda: [] if "code" in (response := self.call(method, request)) else [response], f"{method} succeeds")[0]
+        return wait_until(
+            lambda: [] if "code" in (response := self.call(method, request)) else [response], f"{method} succeeds"
+        )[0]
 
     def start_mirror(self, *words: str) -> Process:
         return self.lab.start("mirror", self.command("mirror", *words))
@@ -196,9 +239,27 @@ def read_metrics(mirror: Process) -> dict[str, float]:
 
 def read_records(address: str, topic: str) -> list[bytes]:
     """The committed records as an independent Kafka client sees them, one line each. Null keys and values have size -1."""
-    done = subprocess.run([*kcat_command(address, "consumer"), "-C", "-t", topic, "-o", "beginning", "-e", "-q", "-X", "fetch.wait.max.ms=10",
-                           "-X", "check.crcs=true", "-f", r"%p %o %T %K %k %S %s %h\n"],
-                          capture_output=True, timeout=LIMIT_S, check=True)
+    done = subprocess.run(
+        [
+            *kcat_command(address, "consumer"),
+            "-C",
+            "-t",
+            topic,
+            "-o",
+            "beginning",
+            "-e",
+            "-q",
+            "-X",
+            "fetch.wait.max.ms=10",
+            "-X",
+            "check.crcs=true",
+            "-f",
+            r"%p %o %T %K %k %S %s %h\n",
+        ],
+        capture_output=True,
+        timeout=LIMIT_S,
+        check=True,
+    )
     return sorted(done.stdout.splitlines())
 
 
@@ -212,15 +273,31 @@ class Kafka:
         self.brokers: list[Process] = []
         for index, port in enumerate(self.ports):
             listeners = [f"PLAINTEXT://127.0.0.1:{port}"]
-            listeners += [f"SECURE://127.0.0.1:{port + 2}"] if any(".secure." in setting for setting in settings) else []
+            listeners += (
+                [f"SECURE://127.0.0.1:{port + 2}"] if any(".secure." in setting for setting in settings) else []
+            )
             listeners += [] if index else [f"CONTROLLER://127.0.0.1:{port + 1}"]
-            self.brokers.append(lab.start("kafka", [
-                str(ROOT / "tests/kafka/apache_kafka"), str(Path(jars).resolve()), str(lab.directory / f"kafka-{port}"), str(port),
-                f"node.id={index + 1}", f"process.roles={'broker' if index else 'broker,controller'}",
-                f"controller.quorum.voters=1@127.0.0.1:{self.ports[0] + 1}", f"listeners={','.join(listeners)}",
-                "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_SSL",
-                "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3",
-                "broker.session.timeout.ms=6000", "broker.heartbeat.interval.ms=500", *settings]))
+            self.brokers.append(
+                lab.start(
+                    "kafka",
+                    [
+                        str(ROOT / "tests/kafka/apache_kafka"),
+                        str(Path(jars).resolve()),
+                        str(lab.directory / f"kafka-{port}"),
+                        str(port),
+                        f"node.id={index + 1}",
+                        f"process.roles={'broker' if index else 'broker,controller'}",
+                        f"controller.quorum.voters=1@127.0.0.1:{self.ports[0] + 1}",
+                        f"listeners={','.join(listeners)}",
+                        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_SSL",
+                        "offsets.topic.num.partitions=3",
+                        "transaction.state.log.num.partitions=3",
+                        "broker.session.timeout.ms=6000",
+                        "broker.heartbeat.interval.ms=500",
+                        *settings,
+                    ],
+                )
+            )
         for broker in self.brokers:
             broker.await_output("ready")
 
@@ -228,5 +305,12 @@ class Kafka:
         """Starts a stopped broker on its formatted directory, and does not wait for it."""
         broker = self.brokers[index]
         if broker.command[0] != "java":
-            broker.command = ["java", "-Xmx1g", "-cp", f"{broker.command[1]}/*", "kafka.Kafka", f"{broker.command[2]}/server.properties"]
+            broker.command = [
+                "java",
+                "-Xmx1g",
+                "-cp",
+                f"{broker.command[1]}/*",
+                "kafka.Kafka",
+                f"{broker.command[2]}/server.properties",
+            ]
         broker.start()

@@ -1,4 +1,5 @@
 """Single Kafka requests, for loads that no client library would send. The methods return the error code."""
+
 import itertools
 import socket
 import ssl
@@ -49,7 +50,11 @@ def batch_of(value: bytes, producer: int = -1, timestamp_ms: int = -1) -> bytes:
     """With a `producer`, it is the first batch of that producer."""
     first = min(producer, 0)
     record = b"\0\0\0\1" + _uvarint(2 * len(value)) + value + b"\0"
-    checked = struct.pack(">hiqqqhii", 0, 0, timestamp_ms, timestamp_ms, producer, first, first, 1) + _uvarint(2 * len(record)) + record
+    checked = (
+        struct.pack(">hiqqqhii", 0, 0, timestamp_ms, timestamp_ms, producer, first, first, 1)
+        + _uvarint(2 * len(record))
+        + record
+    )
     return bytes(8) + sized(struct.pack(">ibI", -1, 2, crc32c(checked)) + checked)
 
 
@@ -105,11 +110,15 @@ class KafkaClient:
 
     def begin_join(self, group: str) -> int:
         protocols = array(text("range") + sized(b""))
-        return int.from_bytes(self.ask(11, 4, text(group) + struct.pack(">iih", 600_000, 600_000, 0) + text("consumer") + protocols)[4:6])
+        return int.from_bytes(
+            self.ask(11, 4, text(group) + struct.pack(">iih", 600_000, 600_000, 0) + text("consumer") + protocols)[4:6]
+        )
 
     def set_user(self, name: str) -> int:
         """With a salted password that costs the node no time."""
+
         def compact(value: bytes) -> bytes:
             return _uvarint(len(value) + 1) + value
+
         credential = compact(name.encode()) + struct.pack(">bi", 1, 4096) + compact(b"s" * 16) + compact(b"p" * 32)
-        return int.from_bytes(self.ask(51, 0, b"\0\1\2" + credential + b"\0\0")[7 + len(name):][:2])
+        return int.from_bytes(self.ask(51, 0, b"\0\1\2" + credential + b"\0\0")[7 + len(name) :][:2])

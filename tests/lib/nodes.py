@@ -1,4 +1,5 @@
 """A lab, which owns a test's processes, and the one way in which Python tests and benchmarks start a node."""
+
 import atexit
 import re
 import signal
@@ -41,13 +42,17 @@ class Lab:
 
     def __exit__(self, *_: object) -> None:
         self.stop_all()
-        crashes = [report for process in self.processes if isinstance(process, Node) for report in process.crashes.values()]
+        crashes = [
+            report for process in self.processes if isinstance(process, Node) for report in process.crashes.values()
+        ]
         if self.temporary:
             self.temporary.cleanup()
         assert not crashes, "\n".join(crashes)
 
     def start(self, name: str, command: list[str], environment: dict[str, str] | None = None) -> Process:
-        process = Process(command, self.directory / f"{name}-{len(self.processes)}.log", environment or self.environment)
+        process = Process(
+            command, self.directory / f"{name}-{len(self.processes)}.log", environment or self.environment
+        )
         process.start()
         self.processes.append(process)
         return process
@@ -74,8 +79,21 @@ class Node(Process):
     def start(self) -> None:
         """Does not wait."""
         join = ["--start-join-addrs", ",".join(node.gossip_address for node in self.joins)] if self.joins else []
-        self.command = [*self.prefix, self.program, "server", "--data-dir", str(self.data), "--node-name", self.name,
-                        "--rpc-port", str(self.port), "--bind-addr", self.gossip_address, *join, *self.flags]
+        self.command = [
+            *self.prefix,
+            self.program,
+            "server",
+            "--data-dir",
+            str(self.data),
+            "--node-name",
+            self.name,
+            "--rpc-port",
+            str(self.port),
+            "--bind-addr",
+            self.gossip_address,
+            *join,
+            *self.flags,
+        ]
         self.log_start = self.log.stat().st_size if self.log.exists() else 0
         super().start()
         if self not in self.lab.processes:
@@ -84,7 +102,10 @@ class Node(Process):
     def try_start(self) -> bool:
         """Waits until the node listens, or has exited."""
         self.start()
-        wait_until(lambda: b"listening on" in self.log.read_bytes()[self.log_start:] or not self.is_running(), f"{self.name} listens")
+        wait_until(
+            lambda: b"listening on" in self.log.read_bytes()[self.log_start :] or not self.is_running(),
+            f"{self.name} listens",
+        )
         return self.is_running()
 
     def start_listening(self) -> None:
@@ -117,4 +138,6 @@ class Node(Process):
 
     def metric(self, name: str) -> float:
         """The sum over all labels."""
-        return sum(float(value) for value in re.findall(rf"^{name}(?:{{.*}})? (\S+)", self.get("/metrics"), re.MULTILINE))
+        return sum(
+            float(value) for value in re.findall(rf"^{name}(?:{{.*}})? (\S+)", self.get("/metrics"), re.MULTILINE)
+        )

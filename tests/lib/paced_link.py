@@ -1,4 +1,5 @@
 """A proxy on 127.0.0.1 that makes a client slow, stalls it, or cuts its connection in the middle of a message."""
+
 import contextlib
 import socket
 import threading
@@ -61,8 +62,8 @@ class PacedLink:
                     time.sleep(len(piece) / SLOW_BYTES_PER_S)
                 elif self.speed != "full" and copied > HANDSHAKE_BYTES and direction not in self.disturbed:
                     self.disturbed.add(direction)
-                    sink.sendall(piece[:len(piece) // 2])
-                    piece = piece[len(piece) // 2:]
+                    sink.sendall(piece[: len(piece) // 2])
+                    piece = piece[len(piece) // 2 :]
                     if self.speed == "cut":
                         break
                     time.sleep(STALL_S)

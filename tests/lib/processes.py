@@ -1,4 +1,5 @@
 """Waiting for a condition, free ports, and child processes."""
+
 import atexit
 import os
 import random
@@ -13,7 +14,9 @@ from typing import TypeVar
 
 Result = TypeVar("Result")
 LIMIT_S = 120  # for each wait
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("CAIRN_") or name == "CAIRN_DEBUG_CHECKS"}
+ENVIRONMENT = {
+    name: value for name, value in os.environ.items() if not name.startswith("CAIRN_") or name == "CAIRN_DEBUG_CHECKS"
+}
 
 
 def wait_until(condition: Callable[[], Result], what: str, limit_s: float = LIMIT_S) -> Result:
@@ -59,8 +62,15 @@ class Process:
 
     def start(self) -> None:
         with self.log.open("ab") as log:
-            self.popen = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                          env=self.environment, cwd=self.log.parent, start_new_session=True)
+            self.popen = subprocess.Popen(
+                self.command,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                env=self.environment,
+                cwd=self.log.parent,
+                start_new_session=True,
+            )
 
     def is_running(self) -> bool:
         return self.popen.poll() is None

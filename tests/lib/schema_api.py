@@ -1,4 +1,5 @@
 """Plain requests to the schema registry of a cluster of harness.py."""
+
 import base64
 import json
 import urllib.error
@@ -23,14 +24,19 @@ def ask(port, method, path, body=None, headers=None):
 def succeed(port, method, path, body=None, headers=None):
     """The body. Repeats the request while the registry is unavailable."""
     answers = []
-    wait_until(lambda: answers.append(ask(port, method, path, body, headers)) or answers[-1][0] != 503, f"{path} is available")
+    wait_until(
+        lambda: answers.append(ask(port, method, path, body, headers)) or answers[-1][0] != 503, f"{path} is available"
+    )
     assert answers[-1][0] == 200, f"{method} {path}: {answers[-1]}"
     return answers[-1][1]
 
 
 def avro(doc, name="Order"):
     """One of many compatible schemas, in the stored form."""
-    return json.dumps({"type": "record", "name": name, "doc": str(doc), "fields": [{"name": "n", "type": "int"}]}, separators=(",", ":"))
+    return json.dumps(
+        {"type": "record", "name": name, "doc": str(doc), "fields": [{"name": "n", "type": "int"}]},
+        separators=(",", ":"),
+    )
 
 
 def register(port, subject, text, headers=None, **more):

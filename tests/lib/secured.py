@@ -1,4 +1,5 @@
 """The condition `secured`: TLS, passwords, and users whose ACL rules are read from docs/ops/permissions.md."""
+
 import base64
 import functools
 import re
@@ -23,7 +24,12 @@ REQUESTS = {
     "admin": r"topic (alter|delete) _schemas",
     "owner": r"topic (?!create _schemas)",
 }
-RESOURCE_FLAGS = {"topic": "--topics", "group": "--groups", "transactional-id": "--transactions", "cluster": "--cluster"}
+RESOURCE_FLAGS = {
+    "topic": "--topics",
+    "group": "--groups",
+    "transactional-id": "--transactions",
+    "cluster": "--cluster",
+}
 
 
 def user_for(request: str) -> str:
@@ -42,21 +48,38 @@ def manual() -> dict[str, list[tuple[str, str]]]:
 
 def allow_commands(user: str, operations: tuple[str, ...], names: str) -> list[list[str]]:
     needed = sorted({rule for operation in operations for rule in manual()[operation]})
-    return [["acl", "allow", user, ",".join(allowed), flag, *([] if resource == "cluster" else [names])]
-            for resource, flag in RESOURCE_FLAGS.items() if (allowed := [operation for kind, operation in needed if kind == resource])]
+    return [
+        ["acl", "allow", user, ",".join(allowed), flag, *([] if resource == "cluster" else [names])]
+        for resource, flag in RESOURCE_FLAGS.items()
+        if (allowed := [operation for kind, operation in needed if kind == resource])
+    ]
 
 
 @functools.cache
 def commands() -> dict[str, dict[str, list[str]]]:
     """For each command of the manual's table, its ACL operations by resource type."""
-    section = (ROOT / "docs/ops/permissions.md").read_text(encoding="utf-8").partition("\n## Commands")[2].partition("\n## ")[0]
-    rows = [[re.findall("`([^`]+)`", cell) for cell in line.split("|")[1:-1]] for line in section.splitlines() if line.startswith("| `")]
-    return {command: dict(zip(("topic", "group", "cluster"), row[1:], strict=True)) for row in rows for command in row[0]}
+    section = (
+        (ROOT / "docs/ops/permissions.md")
+        .read_text(encoding="utf-8")
+        .partition("\n## Commands")[2]
+        .partition("\n## ")[0]
+    )
+    rows = [
+        [re.findall("`([^`]+)`", cell) for cell in line.split("|")[1:-1]]
+        for line in section.splitlines()
+        if line.startswith("| `")
+    ]
+    return {
+        command: dict(zip(("topic", "group", "cluster"), row[1:], strict=True)) for row in rows for command in row[0]
+    }
 
 
 def grants_for(user: str, command: str, names: str) -> list[list[str]]:
-    return [["acl", "allow", user, ",".join(allowed), RESOURCE_FLAGS[resource], *([] if resource == "cluster" else [names])]
-            for resource, allowed in commands()[command].items() if allowed]
+    return [
+        ["acl", "allow", user, ",".join(allowed), RESOURCE_FLAGS[resource], *([] if resource == "cluster" else [names])]
+        for resource, allowed in commands()[command].items()
+        if allowed
+    ]
 
 
 def password_file(directory: Path, user: str) -> str:
@@ -71,6 +94,18 @@ def node_flags(program: str, directory: Path) -> list[str]:
     if not directory.exists():
         for words in (["init"], ["issue", "node", "--node"]):
             subprocess.run([program, "certs", *words, "--dir", directory], check=True, stdout=subprocess.DEVNULL)
-    files = [f"--{side}-tls-{kind}-file={directory}/{name}.pem" for side in ("server", "peer") for kind, name in (("cert", "node"), ("key", "node-key"))]
-    return [*files, f"--peer-tls-ca-file={directory}/ca.pem", "--passwords", "--admin-password-file", password_file(directory, "admin"),
-            "--acl-rules", "--encrypt", base64.b64encode(bytes(range(32))).decode()]
+    files = [
+        f"--{side}-tls-{kind}-file={directory}/{name}.pem"
+        for side in ("server", "peer")
+        for kind, name in (("cert", "node"), ("key", "node-key"))
+    ]
+    return [
+        *files,
+        f"--peer-tls-ca-file={directory}/ca.pem",
+        "--passwords",
+        "--admin-password-file",
+        password_file(directory, "admin"),
+        "--acl-rules",
+        "--encrypt",
+        base64.b64encode(bytes(range(32))).decode(),
+    ]

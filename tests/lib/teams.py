@@ -1,4 +1,5 @@
 """A cluster with passwords, ACL rules and two teams."""
+
 import base64
 import copy
 import json
@@ -35,8 +36,10 @@ class Teams:
         member = copy.copy(self.admin)
         member.login = self.login_of(team)
         for port in self.admin.ports:
-            wait_until(lambda port=port: self.at(member, port).attempt("topic", "create", f"{team}-on-{port}").returncode == 0,
-                       f"the node at {port} knows {team}")
+            wait_until(
+                lambda port=port: self.at(member, port).attempt("topic", "create", f"{team}-on-{port}").returncode == 0,
+                f"the node at {port} knows {team}",
+            )
         return member
 
     @staticmethod
@@ -50,24 +53,39 @@ class Teams:
         """Runs a command as admin."""
         # The cluster enables the feature shortly after its last node has joined.
         done = []
-        wait_until(lambda: done.append(self.admin.attempt(*words)) or "too old" not in done[-1].stderr, "all nodes have the feature")
+        wait_until(
+            lambda: done.append(self.admin.attempt(*words)) or "too old" not in done[-1].stderr,
+            "all nodes have the feature",
+        )
         assert done[-1].returncode == 0, done[-1].stderr
         return done[-1].stdout
 
     def kcat_command(self, user, *words):
-        settings = ("security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", f"sasl.username={user}", f"sasl.password={password_of(user)}")
+        settings = (
+            "security.protocol=SASL_PLAINTEXT",
+            "sasl.mechanism=PLAIN",
+            f"sasl.username={user}",
+            f"sasl.password={password_of(user)}",
+        )
         return ["kcat", "-b", self.admin.address, *(word for setting in settings for word in ("-X", setting)), *words]
 
     def kcat(self, user, *words, stdin=""):
-        return subprocess.run(self.kcat_command(user, *words), input=stdin, capture_output=True, text=True, timeout=LIMIT_S, check=False)
+        return subprocess.run(
+            self.kcat_command(user, *words), input=stdin, capture_output=True, text=True, timeout=LIMIT_S, check=False
+        )
 
     def http(self, user, path, request=None, port=None):
         """The status and the body. With `request`, it calls a gRPC method over plain HTTP."""
-        headers = {"authorization": "Basic " + base64.b64encode(f"{user}:{password_of(user)}".encode()).decode(),
-                   "content-type": "application/json"}
+        headers = {
+            "authorization": "Basic " + base64.b64encode(f"{user}:{password_of(user)}".encode()).decode(),
+            "content-type": "application/json",
+        }
         body = None if request is None else json.dumps(request).encode()
         try:
-            response = HTTP.open(urllib.request.Request(f"http://127.0.0.1:{port or self.admin.ports[0]}/{path}", body, headers), timeout=LIMIT_S)
+            response = HTTP.open(
+                urllib.request.Request(f"http://127.0.0.1:{port or self.admin.ports[0]}/{path}", body, headers),
+                timeout=LIMIT_S,
+            )
         except urllib.error.HTTPError as error:
             response = error
         with response:
@@ -76,4 +94,6 @@ class Teams:
     def metric(self, sample):
         """The sum over all nodes."""
         pages = (self.http("admin", "metrics", port=port)[1] for port in self.admin.ports)
-        return sum(float(value) for page in pages for value in re.findall(rf"^{re.escape(sample)} (\S+)$", page, re.MULTILINE))
+        return sum(
+            float(value) for page in pages for value in re.findall(rf"^{re.escape(sample)} (\S+)$", page, re.MULTILINE)
+        )

@@ -1,4 +1,5 @@
 """A Kafka application for the tests of `cairn mirror`: producers that remember what was acknowledged, and a consumer group."""
+
 import random
 import threading
 import time
@@ -88,7 +89,9 @@ class Writer(Worker):
             is_tombstone = self.topic == COMPACTED and self.random.random() < 0.1
             key = b"key-%d" % self.random.randrange(50)
             records.append((key, None if is_tombstone else b"%s-%d-\xff\x00" % (self.topic.encode(), self.sent)))
-            self.producer.produce(self.topic, records[-1][1], key, headers={"number": b"%d" % self.sent}, on_delivery=self.on_delivery)
+            self.producer.produce(
+                self.topic, records[-1][1], key, headers={"number": b"%d" % self.sent}, on_delivery=self.on_delivery
+            )
         assert self.producer.flush(LIMIT_S) == 0 and not self.failures, self.failures
         if self.transactions and self.random.randrange(3) == 0:
             self.producer.abort_transaction(LIMIT_S)
@@ -117,8 +120,16 @@ class Reader(Worker):
     def open(self, settings: Settings) -> None:
         # By default, librdkafka stores the offsets of prefetched transaction markers when it closes, and so skips unread records.
         settings = settings | {"enable.auto.offset.store": False}
-        self.consumer = Consumer(settings | {"group.id": "billing", "auto.offset.reset": "earliest", "auto.commit.interval.ms": 500,
-                                             "isolation.level": "read_committed", "fetch.wait.max.ms": 100})
+        self.consumer = Consumer(
+            settings
+            | {
+                "group.id": "billing",
+                "auto.offset.reset": "earliest",
+                "auto.commit.interval.ms": 500,
+                "isolation.level": "read_committed",
+                "fetch.wait.max.ms": 100,
+            }
+        )
         self.consumer.subscribe(self.topics)
 
     def step(self) -> None:

@@ -1,4 +1,5 @@
 """tests/mirror/bench.py CAIRN CLIENTS_DIRECTORY [--records N] [--partitions N] — see scripts/bench mirror."""
+
 import argparse
 import os
 import statistics
@@ -50,7 +51,9 @@ def write(kafka: Kafka, topic: str, records: int, rate: float | None = None) -> 
     """Writes random text, which does not compress well, at `rate` records per second."""
     chunk = b"".join(os.urandom(RECORD_BYTES // 2).hex().encode() + b"\n" for _ in range(1000))
     began = time.monotonic()
-    with subprocess.Popen(["kcat", "-P", "-b", kafka.address, "-t", topic, "-X", "enable.idempotence=true"], stdin=subprocess.PIPE) as kcat:
+    with subprocess.Popen(
+        ["kcat", "-P", "-b", kafka.address, "-t", topic, "-X", "enable.idempotence=true"], stdin=subprocess.PIPE
+    ) as kcat:
         assert kcat.stdin
         for sent in range(0, records, 1000):
             time.sleep(max(0, began + sent / rate - time.monotonic()) if rate else 0)
@@ -70,22 +73,49 @@ def measure(target: Cairn, topic: str, records: int, *words: str) -> Cost:
 
 def measure_mirror_maker(kafka: Kafka, target: Cairn, jars: Path, records: int) -> Cost:
     """From the first record that arrives, so that the start of the JVM does not count."""
-    factors = ("", "checkpoints.topic.", "heartbeats.topic.", "offset-syncs.topic.", "offset.storage.", "status.storage.", "config.storage.")
-    settings = target.lab.write("mm2.properties", "\n".join([
-        "clusters=old, new", f"old.bootstrap.servers={kafka.address}", f"new.bootstrap.servers={target.address}", "tasks.max=2",
-        "old->new.enabled=true", "old->new.topics=bench", "old->new.sync.topic.acls.enabled=false", "emit.heartbeats.enabled=false",
-        # The default batches of 16 KiB would slow it down.
-        "new.producer.batch.size=524288", "new.producer.linger.ms=10", *(f"{topic}replication.factor=1" for topic in factors)]))
+    factors = (
+        "",
+        "checkpoints.topic.",
+        "heartbeats.topic.",
+        "offset-syncs.topic.",
+        "offset.storage.",
+        "status.storage.",
+        "config.storage.",
+    )
+    settings = target.lab.write(
+        "mm2.properties",
+        "\n".join(
+            [
+                "clusters=old, new",
+                f"old.bootstrap.servers={kafka.address}",
+                f"new.bootstrap.servers={target.address}",
+                "tasks.max=2",
+                "old->new.enabled=true",
+                "old->new.topics=bench",
+                "old->new.sync.topic.acls.enabled=false",
+                "emit.heartbeats.enabled=false",
+                # The default batches of 16 KiB would slow it down.
+                "new.producer.batch.size=524288",
+                "new.producer.linger.ms=10",
+                *(f"{topic}replication.factor=1" for topic in factors),
+            ]
+        ),
+    )
     # The heap of connect-mirror-maker.sh, and the JVM's default compiler and collector.
-    process = target.lab.start("mm2", ["java", "-Xms256M", "-Xmx2G", "-cp", f"{jars}/*", "org.apache.kafka.connect.mirror.MirrorMaker", settings],
-                               {name: value for name, value in ENVIRONMENT.items() if name != "JAVA_TOOL_OPTIONS"})
+    process = target.lab.start(
+        "mm2",
+        ["java", "-Xms256M", "-Xmx2G", "-cp", f"{jars}/*", "org.apache.kafka.connect.mirror.MirrorMaker", settings],
+        {name: value for name, value in ENVIRONMENT.items() if name != "JAVA_TOOL_OPTIONS"},
+    )
     wait_until(lambda: stored(target, "old.bench"), "MirrorMaker copies")
     began, first, first_cpu_s = time.monotonic(), stored(target, "old.bench"), cpu_seconds(process)
     while stored(target, "old.bench") < records:
         assert time.monotonic() < began + LIMIT_S, process.output()
         time.sleep(SAMPLE_S)
     scale = records / (records - first)
-    cost = Cost((time.monotonic() - began) * scale, (cpu_seconds(process) - first_cpu_s) * scale, process.peak_memory_mb())
+    cost = Cost(
+        (time.monotonic() - began) * scale, (cpu_seconds(process) - first_cpu_s) * scale, process.peak_memory_mb()
+    )
     process.stop()
     return cost
 
@@ -104,7 +134,15 @@ def measure_lag(kafka: Kafka, target: Cairn, rate: float) -> None:
     while writer.is_alive() or pending:
         if writer.is_alive():
             asked = time.monotonic()
-            pending.append((asked, sum(consumer.get_watermark_offsets(TopicPartition("load", number))[1] for number in range(PARTITIONS))))
+            pending.append(
+                (
+                    asked,
+                    sum(
+                        consumer.get_watermark_offsets(TopicPartition("load", number))[1]
+                        for number in range(PARTITIONS)
+                    ),
+                )
+            )
             achieved = pending[-1][1] / (time.monotonic() - began)
         copied = stored(target, "load")
         while pending and pending[0][1] <= copied:
@@ -112,7 +150,10 @@ def measure_lag(kafka: Kafka, target: Cairn, rate: float) -> None:
         time.sleep(SAMPLE_S)
     consumer.close()
     mirror.stop()
-    print(f"lag at {achieved:,.0f} records/s (goal {rate:,.0f}): median {statistics.median(lags):.2f} s, maximum {max(lags):.2f} s", flush=True)
+    print(
+        f"lag at {achieved:,.0f} records/s (goal {rate:,.0f}): median {statistics.median(lags):.2f} s, maximum {max(lags):.2f} s",
+        flush=True,
+    )
 
 
 def compare(lab: Lab, clients: Path, records: int) -> None:
@@ -133,7 +174,9 @@ def compare(lab: Lab, clients: Path, records: int) -> None:
     print("| Tool | Records/s | CPU seconds | Peak memory (MB) | Seconds of each run |\n|---|--:|--:|--:|---|")
     for name, runs in costs.items():
         cost = statistics.median_low(runs)
-        print(f"| {name} | {records / cost.seconds:,.0f} | {cost.cpu_s:.1f} | {cost.memory_mb:.0f} | {' '.join(f'{run.seconds:.2f}' for run in runs)} |")
+        print(
+            f"| {name} | {records / cost.seconds:,.0f} | {cost.cpu_s:.1f} | {cost.memory_mb:.0f} | {' '.join(f'{run.seconds:.2f}' for run in runs)} |"
+        )
     measure_lag(kafka, target, records / statistics.median_low(costs["cairn mirror"]).seconds / 2)
 
 
@@ -149,9 +192,16 @@ def measure_many_partitions(lab: Lab, partitions: int) -> None:
     for topic in sorted(topics):
         mirror.await_output(f"{topic}: created")
     created = time.monotonic()
-    wait_until(lambda: sum(value for name, value in read_metrics(mirror).items() if "records_total" in name) == 1000 * len(topics), "all is copied")
-    print(f"{partitions:,} partitions: created in {created - began:.0f} s, copied in {time.monotonic() - created:.0f} s, "
-          f"peak memory {mirror.peak_memory_mb():.0f} MB")
+    wait_until(
+        lambda: (
+            sum(value for name, value in read_metrics(mirror).items() if "records_total" in name) == 1000 * len(topics)
+        ),
+        "all is copied",
+    )
+    print(
+        f"{partitions:,} partitions: created in {created - began:.0f} s, copied in {time.monotonic() - created:.0f} s, "
+        f"peak memory {mirror.peak_memory_mb():.0f} MB"
+    )
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """tests/mirror/cairn_test.py CAIRN [TEST...] — `cairn mirror` between two cairn nodes. Needs kcat."""
+
 import base64
 import os
 import pty
@@ -63,15 +64,34 @@ class MirrorTest(unittest.TestCase):
     def test_copies_all_codecs_headers_and_tombstones(self) -> None:
         self.create("--partitions", "3", "--retention-ms", "9d", "-c", "delete.retention.ms=1234")
         for codec in ("none", "gzip", "snappy", "lz4", "zstd"):
-            subprocess.run([*kcat_command(self.source.address, "producer"), "-P", "-t", self.topic, "-K", ":", "-Z", "-z", codec, "-H", "a=b"],
-                           input=lines(0, 200).encode() + b"gone:\n\xff\x00:\x01\xfe\n", check=True)
+            subprocess.run(
+                [
+                    *kcat_command(self.source.address, "producer"),
+                    "-P",
+                    "-t",
+                    self.topic,
+                    "-K",
+                    ":",
+                    "-Z",
+                    "-z",
+                    codec,
+                    "-H",
+                    "a=b",
+                ],
+                input=lines(0, 200).encode() + b"gone:\n\xff\x00:\x01\xfe\n",
+                check=True,
+            )
         self.assertIn("would be created with 3 partitions", self.target.attempt(*self.once, "--dry-run").stderr)
         self.assertEqual(self.target.ends(self.topic), [])
         self.assertIn("copied 1,020 records", self.target.run(*self.once))
         self.assert_equal_records()
-        self.assertIn("1,020 equal records in 3 partitions, 0 differences", self.target.run("mirror", "verify", self.topic))
+        self.assertIn(
+            "1,020 equal records in 3 partitions, 0 differences", self.target.run("mirror", "verify", self.topic)
+        )
         settings = self.target.call("cairn.v1.Admin/DescribeTopic", {"name": self.topic})["topic"]["settings"]
-        self.assertEqual((settings["retentionMs"], settings["kafkaConfigs"]["delete.retention.ms"]), ("777600000", "1234"))
+        self.assertEqual(
+            (settings["retentionMs"], settings["kafkaConfigs"]["delete.retention.ms"]), ("777600000", "1234")
+        )
 
     def test_follows_new_partitions_configs_and_log_starts(self) -> None:
         self.create()
@@ -80,7 +100,9 @@ class MirrorTest(unittest.TestCase):
         self.source.run("topic", "alter", self.topic, "--partitions", "2", "--retention-bytes", "1GB")
         self.source.run("topic", "delete-records", self.topic, "--partition", "0", "--before", "6")
         produce(self.source, self.topic, 10, 30)
-        self.target.fails("mirror", "verify", self.topic, saying=r"(?s)source has 2 partitions.*retention.bytes=1000000000")
+        self.target.fails(
+            "mirror", "verify", self.topic, saying=r"(?s)source has 2 partitions.*retention.bytes=1000000000"
+        )
         self.target.run(*self.once)
         self.assert_equal_records()
         self.target.run("mirror", "verify", self.topic)
@@ -88,15 +110,28 @@ class MirrorTest(unittest.TestCase):
     def test_keeps_append_times_and_records_that_the_limits_would_reject(self) -> None:
         self.create("-c", "message.timestamp.type=LogAppendTime")
         self.source.run("produce", self.topic, stdin="no key, " + "x" * 5000)
-        self.source.run("topic", "alter", self.topic, "--cleanup-policy", "compact", "-c", "max.message.bytes=1000",
-                        "-c", "min.compaction.lag.ms=86400000")
+        self.source.run(
+            "topic",
+            "alter",
+            self.topic,
+            "--cleanup-policy",
+            "compact",
+            "-c",
+            "max.message.bytes=1000",
+            "-c",
+            "min.compaction.lag.ms=86400000",
+        )
         self.target.run(*self.once)
         self.assert_equal_records()
 
     def test_gaps_keep_their_offsets_and_kafka_clients_reach_the_end(self) -> None:
         self.create(records=3)
         for offset, size in ((3, 1 << 20), (3 + (1 << 20), 5)):
-            gap = {"topic": self.topic, "expectedOffset": offset, "batch": {"recordCount": size, "removedRecords": size}}
+            gap = {
+                "topic": self.topic,
+                "expectedOffset": offset,
+                "batch": {"recordCount": size, "removedRecords": size},
+            }
             self.assertEqual(int(self.source.call("log.v1.Log/Produce", gap)["offset"]), offset)
         for _ in range(2):  # the second run resumes after a gap
             self.target.run(*self.once)
@@ -168,11 +203,18 @@ class MirrorTest(unittest.TestCase):
         self.create()
         self.target.run(*self.once)
         self.target.fails("produce", self.topic, stdin="foreign", saying="read-only mirror")
-        kcat = subprocess.run([*kcat_command(self.target.address, "producer"), "-P", "-t", self.topic], input=b"foreign", capture_output=True, check=False)
+        kcat = subprocess.run(
+            [*kcat_command(self.target.address, "producer"), "-P", "-t", self.topic],
+            input=b"foreign",
+            capture_output=True,
+            check=False,
+        )
         self.assertIn(b"Policy violation", kcat.stderr)
         request = {"topic": self.topic, "expectedOffset": 10, "record": record("foreign")}
         self.assertIn("read-only mirror", self.target.call("log.v1.Log/Produce", request)["message"])
-        self.assertIn("created again", self.target.call("log.v1.Log/Produce", request | {"mirror": "another"})["message"])
+        self.assertIn(
+            "created again", self.target.call("log.v1.Log/Produce", request | {"mirror": "another"})["message"]
+        )
         self.assertEqual(self.target.ends(self.topic), [10])
 
     def test_a_writable_topic_of_the_same_name_is_left_alone(self) -> None:
@@ -188,21 +230,34 @@ class MirrorTest(unittest.TestCase):
         self.source.run("topic", "create", self.topic)
         self.target.run(*self.once)
         topic_id = self.target.json("topic", "describe", self.topic)["id"]
-        self.source.call("log.v1.Log/Produce", {"topic": self.topic, "records": [record(text) for text in ("aa", "bb", "cc")]})
-        self.target.call("log.v1.Log/Produce", {"topic": self.topic, "expectedOffset": 0, "mirror": topic_id,
-                                                "records": [record(text) for text in ("aa", "bc", "cc")]})
+        self.source.call(
+            "log.v1.Log/Produce", {"topic": self.topic, "records": [record(text) for text in ("aa", "bb", "cc")]}
+        )
+        self.target.call(
+            "log.v1.Log/Produce",
+            {
+                "topic": self.topic,
+                "expectedOffset": 0,
+                "mirror": topic_id,
+                "records": [record(text) for text in ("aa", "bc", "cc")],
+            },
+        )
         self.target.fails("mirror", "verify", self.topic, saying=f"{self.topic}/0: at offset 1, the values differ")
 
     def test_a_recreated_source_topic_stops_a_running_mirror(self) -> None:
         self.create()
-        mirror = self.target.start_mirror("run", "--from", self.source.address, "--metrics-addr", "127.0.0.1:0", self.topic)
+        mirror = self.target.start_mirror(
+            "run", "--from", self.source.address, "--metrics-addr", "127.0.0.1:0", self.topic
+        )
         label = f'{{topic="{self.topic}"}}'
         wait_until(lambda: read_metrics(mirror)["cairn_mirror_records_total" + label] == 10, "the records are counted")
         self.assertEqual(read_metrics(mirror)["cairn_mirror_stopped" + label], 0)
         # The alerts and the manual name exactly these metrics.
         exported = {name.split("{")[0] for name in read_metrics(mirror)}
         self.assertEqual(set(re.findall(r"cairn_mirror_\w+", (ROOT / "docs/ops/mirror.md").read_text())), exported)
-        self.assertLessEqual(set(re.findall(r"cairn_mirror_\w+", (ROOT / "docs/ops/mirror-alerts.yml").read_text())), exported)
+        self.assertLessEqual(
+            set(re.findall(r"cairn_mirror_\w+", (ROOT / "docs/ops/mirror-alerts.yml").read_text())), exported
+        )
         self.source.run("topic", "delete", self.topic)
         self.create(records=30)
         mirror.await_output("diverged: the source topic was deleted and created again")
@@ -238,12 +293,27 @@ class MirrorTest(unittest.TestCase):
     def test_logs_in_with_tls_and_reports_a_wrong_password(self) -> None:
         certs = str(lab.directory / "certs")
         subprocess.run([lab.cairn, "certs", "init", "--dir", certs], check=True, capture_output=True)
-        subprocess.run([lab.cairn, "certs", "issue", "node", "--node", "--host", "127.0.0.1", "--dir", certs], check=True, capture_output=True)
+        subprocess.run(
+            [lab.cairn, "certs", "issue", "node", "--node", "--host", "127.0.0.1", "--dir", certs],
+            check=True,
+            capture_output=True,
+        )
         password = lab.write("password", "right,=password")
-        tls = [flag for side in ("server", "peer") for flag in (
-            f"--{side}-tls-cert-file={certs}/node.pem", f"--{side}-tls-key-file={certs}/node-key.pem", f"--{side}-tls-ca-file={certs}/ca.pem")]
-        source = Cairn(lab, "secure", flags=(*tls, "--passwords", "--admin-password-file", password),
-                       login=("--tls-ca-file", f"{certs}/ca.pem", "--user", "admin", "--password-file", password))
+        tls = [
+            flag
+            for side in ("server", "peer")
+            for flag in (
+                f"--{side}-tls-cert-file={certs}/node.pem",
+                f"--{side}-tls-key-file={certs}/node-key.pem",
+                f"--{side}-tls-ca-file={certs}/ca.pem",
+            )
+        ]
+        source = Cairn(
+            lab,
+            "secure",
+            flags=(*tls, "--passwords", "--admin-password-file", password),
+            login=("--tls-ca-file", f"{certs}/ca.pem", "--user", "admin", "--password-file", password),
+        )
         source.run("topic", "create", self.topic)
         plain = ("mirror", "run", "--once", "--from", source.address, self.topic)
         secure = (*plain, "--from-tls-ca-file", f"{certs}/ca.pem")
@@ -252,22 +322,45 @@ class MirrorTest(unittest.TestCase):
         self.target.fails(*secure, saying="--from-user")
         for mechanism in ("SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"):
             login = (*secure, "--from-user", "admin", "--from-mechanism", mechanism, "--from-password-file")
-            self.target.fails(*login, lab.write("wrong", "wrong"), saying=f"{mechanism} login of user admin was rejected")
+            self.target.fails(
+                *login, lab.write("wrong", "wrong"), saying=f"{mechanism} login of user admin was rejected"
+            )
             produce(source, self.topic, 0, 2)
             self.assertIn("copied 2 records", self.target.run(*login, password))
         produce(source, self.topic, 0, 3)
-        self.assertIn("copied 3 records", self.target.run(
-            *secure, "--from-tls-cert-file", f"{certs}/node.pem", "--from-tls-key-file", f"{certs}/node-key.pem"))
+        self.assertIn(
+            "copied 3 records",
+            self.target.run(
+                *secure, "--from-tls-cert-file", f"{certs}/node.pem", "--from-tls-key-file", f"{certs}/node-key.pem"
+            ),
+        )
 
     def test_appends_need_the_alter_permission(self) -> None:
         self.create()
         password = lab.write("admin-password", "a password")
-        model = lab.write("model.conf", "[request_definition]\nr = sub, obj, act\n[policy_definition]\np = sub, obj, act\n[policy_effect]\n"
-                          "e = some(where (p.eft == allow))\n[matchers]\nm = r.sub == p.sub && keyMatch(r.obj, p.obj) && r.act == p.act\n")
-        policy = lab.write("policy.csv", "".join(f"p, admin, *, {action}\n" for action in ("create", "describe", "produce", "consume")))
-        target = Cairn(lab, "guarded", flags=("--passwords", "--admin-password-file", password, "--acl-model-file", model, "--acl-policy-file", policy),
-                       without=["aged"],  # the policy lets nobody set quotas
-                       login=("--user", "admin", "--password-file", password))
+        model = lab.write(
+            "model.conf",
+            "[request_definition]\nr = sub, obj, act\n[policy_definition]\np = sub, obj, act\n[policy_effect]\n"
+            "e = some(where (p.eft == allow))\n[matchers]\nm = r.sub == p.sub && keyMatch(r.obj, p.obj) && r.act == p.act\n",
+        )
+        policy = lab.write(
+            "policy.csv", "".join(f"p, admin, *, {action}\n" for action in ("create", "describe", "produce", "consume"))
+        )
+        target = Cairn(
+            lab,
+            "guarded",
+            flags=(
+                "--passwords",
+                "--admin-password-file",
+                password,
+                "--acl-model-file",
+                model,
+                "--acl-policy-file",
+                policy,
+            ),
+            without=["aged"],  # the policy lets nobody set quotas
+            login=("--user", "admin", "--password-file", password),
+        )
         target.fails(*self.once, "--timeout", "5", saying="not permitted to alter")
         self.assertEqual(target.ends(self.topic), [0])
 
@@ -301,14 +394,31 @@ class MirrorTest(unittest.TestCase):
         for _ in range(2):  # before and after the promoted topic has passed the source
             self.target.fails("mirror", "verify", self.topic, saying="offsets 10 to 13 were never copied")
             produce(self.target, self.topic, 100, 110)
-        self.source.fails("mirror", "run", "--once", "--adopt", "--from", self.target.address, self.topic, saying="cannot adopt")
+        self.source.fails(
+            "mirror", "run", "--once", "--adopt", "--from", self.target.address, self.topic, saying="cannot adopt"
+        )
         self.assertIn("is promoted", self.target.attempt(*self.once).stderr)
 
     def test_a_missed_tombstone_stops_the_partition(self) -> None:
-        self.create("--cleanup-policy", "compact", "--segment-ms", "100", "-c", "delete.retention.ms=1", "-c", "min.cleanable.dirty.ratio=0",
-                    "-c", "max.compaction.lag.ms=100", records=7)
+        self.create(
+            "--cleanup-policy",
+            "compact",
+            "--segment-ms",
+            "100",
+            "-c",
+            "delete.retention.ms=1",
+            "-c",
+            "min.cleanable.dirty.ratio=0",
+            "-c",
+            "max.compaction.lag.ms=100",
+            records=7,
+        )
         self.target.run(*self.once)
-        subprocess.run([*kcat_command(self.source.address, "producer"), "-P", "-t", self.topic, "-K", ":", "-Z"], input=b"key-3:\n", check=True)
+        subprocess.run(
+            [*kcat_command(self.source.address, "producer"), "-P", "-t", self.topic, "-K", ":", "-Z"],
+            input=b"key-3:\n",
+            check=True,
+        )
 
         def is_forgotten() -> bool:
             self.source.run("produce", self.topic, "--key", "other", stdin="later")
@@ -342,8 +452,11 @@ class MirrorTest(unittest.TestCase):
     def test_shows_progress_on_a_terminal(self) -> None:
         self.create()
         reader, writer = pty.openpty()
-        with subprocess.Popen(self.target.command("mirror", "run", "--from", self.source.address, self.topic),
-                              stdout=subprocess.DEVNULL, stderr=writer) as mirror:
+        with subprocess.Popen(
+            self.target.command("mirror", "run", "--from", self.source.address, self.topic),
+            stdout=subprocess.DEVNULL,
+            stderr=writer,
+        ) as mirror:
             os.close(writer)
             shown = b""
             while b"following 1 partition: 10 records, lag 0" not in shown:

@@ -4,6 +4,7 @@ Mirrors a plain, a compacted and a transactional topic between two clusters of t
 two mirror processes and the nodes of both clusters are killed with SIGKILL. Then the copy must be exact, according to
 `cairn mirror verify`, to an independent Kafka client and to the producers.
 """
+
 import argparse
 import random
 import tempfile
@@ -71,17 +72,26 @@ def run(lab: Lab, options: argparse.Namespace) -> None:
     assert left < written / 2, f"the killed mirrors left {left} of {written} records, so the kills have proved little"
     print(target.run("mirror", "verify"), end="")
     for topic in (PLAIN, TRANSACTIONAL):
-        assert read_records(target.address, topic) == read_records(source.address, topic), f"kcat reads other records from {topic}"
+        assert read_records(target.address, topic) == read_records(source.address, topic), (
+            f"kcat reads other records from {topic}"
+        )
     reader = Reader(topics)
     reader.start({"bootstrap.servers": target.address})
     for writer in (writers[0], writers[2]):
-        wait_until(lambda writer=writer: len(reader.records[writer.topic]) >= len(writer.acknowledged), f"{writer.topic} is read")
+        wait_until(
+            lambda writer=writer: len(reader.records[writer.topic]) >= len(writer.acknowledged),
+            f"{writer.topic} is read",
+        )
     wait_until(lambda: reader.last_values(COMPACTED) == writers[1].last_values(), "the last values are read")
     reader.stop()
     for writer in (writers[0], writers[2]):
-        assert Counter(reader.records[writer.topic]) == Counter(writer.acknowledged), f"{writer.topic} differs from what was written"
-    print(f"exact after {kills.total()} kills ({', '.join(f'{count} of {what}' for what, count in sorted(kills.items()))}): "
-          f"{written} records, of which {left} were copied after the last kill")
+        assert Counter(reader.records[writer.topic]) == Counter(writer.acknowledged), (
+            f"{writer.topic} differs from what was written"
+        )
+    print(
+        f"exact after {kills.total()} kills ({', '.join(f'{count} of {what}' for what, count in sorted(kills.items()))}): "
+        f"{written} records, of which {left} were copied after the last kill"
+    )
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """tests/mirror/switch_test.py CAIRN [TEST...] — what applications find after a promotion, an adoption and a rollback. Needs kcat."""
+
 import base64
 import os
 import shutil
@@ -26,13 +27,23 @@ class Transaction:
         self.who = {"id": f"writer-of-{topic}"}
         self.who |= cluster.call_until_ok("cairn.v1.Transactions/InitProducer", self.who)
         for first in range(0, len(values), 500):
-            records = [{"key": "aw==", "value": base64.b64encode(value.encode()).decode()} for value in values[first:first + 500]]
-            cluster.call_until_ok("cairn.v1.Transactions/WriteRecords", self.who | {"batches": [{"topic": topic, "baseSequence": first, "records": records}]})
+            records = [
+                {"key": "aw==", "value": base64.b64encode(value.encode()).decode()}
+                for value in values[first : first + 500]
+            ]
+            cluster.call_until_ok(
+                "cairn.v1.Transactions/WriteRecords",
+                self.who | {"batches": [{"topic": topic, "baseSequence": first, "records": records}]},
+            )
 
     def end(self, commits):
         self.cluster.call_until_ok("cairn.v1.Transactions/EndTransaction", self.who | {"commit": commits})
-        wait_until(lambda: self.cluster.call_until_ok("cairn.v1.Transactions/DescribeTransaction", {"id": self.who["id"]})["transaction"]["state"]
-                   .startswith("Complete"), "the markers are written")
+        wait_until(
+            lambda: self.cluster.call_until_ok("cairn.v1.Transactions/DescribeTransaction", {"id": self.who["id"]})[
+                "transaction"
+            ]["state"].startswith("Complete"),
+            "the markers are written",
+        )
 
 
 class SwitchTest(unittest.TestCase):
@@ -57,7 +68,11 @@ class SwitchTest(unittest.TestCase):
         return committed(cluster, self.topic)[0][0]
 
     def kcat(self, cluster, text, *flags):
-        subprocess.run([*kcat_command(cluster.address, "producer"), "-P", "-t", self.topic, *flags], input=text.encode(), check=True)
+        subprocess.run(
+            [*kcat_command(cluster.address, "producer"), "-P", "-t", self.topic, *flags],
+            input=text.encode(),
+            check=True,
+        )
 
     def test_promote_brings_configs_and_deletions(self):
         self.west.run(*self.once)
@@ -65,7 +80,10 @@ class SwitchTest(unittest.TestCase):
         self.east.run("topic", "delete-records", self.topic, "--before", "7")
         self.west.run(*self.promote)
         self.assertEqual(len(read_records(self.west.address, self.topic)), 3)
-        self.assertEqual(self.west.call("cairn.v1.Admin/DescribeTopic", {"name": self.topic})["topic"]["settings"]["retentionMs"], "777600000")
+        self.assertEqual(
+            self.west.call("cairn.v1.Admin/DescribeTopic", {"name": self.topic})["topic"]["settings"]["retentionMs"],
+            "777600000",
+        )
 
     def test_promote_respects_keep_all(self):
         self.west.run(*self.once)
@@ -76,7 +94,12 @@ class SwitchTest(unittest.TestCase):
 
     def test_promote_needs_no_permission_beyond_the_copy(self):
         password = lab.write("password", "a password")
-        west = Cairn(lab, "ruled", flags=("--passwords", "--admin-password-file", password, "--acl-rules"), login=("--user", "admin", "--password-file", password))
+        west = Cairn(
+            lab,
+            "ruled",
+            flags=("--passwords", "--admin-password-file", password, "--acl-rules"),
+            login=("--user", "admin", "--password-file", password),
+        )
         west.run("user", "set", "mirror", "--new-password-file", password)
         west.run("acl", "allow", "mirror", "create,alter,produce,consume,delete", "--topics", self.topic)
         west.login = ("--user", "mirror", "--password-file", password)
@@ -147,7 +170,10 @@ class SwitchTest(unittest.TestCase):
 
     def test_a_late_marker_is_acknowledged_and_not_written(self):
         transaction = Transaction(self.east, self.topic, ["open"])
-        self.east.call_until_ok("cairn.v1.Admin/AlterTopic", {"name": self.topic, "settings": {"mirror": {"sourceAddress": self.west.address}}})
+        self.east.call_until_ok(
+            "cairn.v1.Admin/AlterTopic",
+            {"name": self.topic, "settings": {"mirror": {"sourceAddress": self.west.address}}},
+        )
         self.east.fails("produce", self.topic, stdin="foreign", saying="read-only mirror")
         transaction.end(commits=False)
         self.assertEqual(self.east.ends(self.topic), [11])
@@ -172,7 +198,9 @@ class SwitchTest(unittest.TestCase):
         for offset in (3026, 3025, 3018, 3015, 3011, 500, 4):
             commit(self.west, self.topic, self.topic, offset)
             self.west.run(*self.back)
-            self.assertEqual(*(site.run("consume", self.topic, "--from", str(self.offset(site))) for site in (self.east, self.west)))
+            self.assertEqual(
+                *(site.run("consume", self.topic, "--from", str(self.offset(site))) for site in (self.east, self.west))
+            )
         self.assertIn("22 equal records", self.west.run("mirror", "verify", self.topic))
         self.east.run("topic", "delete-records", self.topic, "--before", "15")
         self.assertIn("7 equal records", self.west.run("mirror", "verify", self.topic))
@@ -229,7 +257,10 @@ class SwitchTest(unittest.TestCase):
             broker = struct.pack(">i", 1) + text("127.0.0.1") + struct.pack(">ih", server.getsockname()[1], -1)
             topics = array([bytes(2) + text(f"t{number}") + bytes(1) + partitions for number in range(1000)])
             with server.accept()[0] as connection, connection.makefile("rb") as requests:
-                for body in (struct.pack(">hihhh", 0, 1, 3, 4, 4), bytes(4) + array([broker]) + text("large") + bytes(4) + topics):
+                for body in (
+                    struct.pack(">hihhh", 0, 1, 3, 4, 4),
+                    bytes(4) + array([broker]) + text("large") + bytes(4) + topics,
+                ):
                     request = requests.read(int.from_bytes(requests.read(4)))
                     connection.sendall(struct.pack(">i", 4 + len(body)) + request[4:8] + body)
 

@@ -1,4 +1,5 @@
 """accept_loss_test.py CAIRN [TEST]: real clusters lose the newest records, and their applications continue without a manual step."""
+
 import contextlib
 import json
 import signal
@@ -14,7 +15,9 @@ from schema_api import avro, register
 
 CAIRN = sys.argv.pop(1)
 AFTER_GAP = 2_000_000_000
-OLD, ARCHIVED, LOST, NEW = ([f"{word}-{i}" for i in range(count)] for word, count in (("old", 10), ("archived", 10), ("lost", 10), ("new", 35)))
+OLD, ARCHIVED, LOST, NEW = (
+    [f"{word}-{i}" for i in range(count)] for word, count in (("old", 10), ("archived", 10), ("lost", 10), ("new", 35))
+)
 
 
 class LossTest(unittest.TestCase):
@@ -52,7 +55,11 @@ class LossTest(unittest.TestCase):
     def expect_archive(self, records):
         self.cluster.run_until_ok("archive", "flush", "t")
         self.assertEqual(self.restored(self.archive, "from-archive"), records)
-        subprocess.run([CAIRN, "archive", "verify", "--archive-url", f"file://{self.archive}"], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(
+            [CAIRN, "archive", "verify", "--archive-url", f"file://{self.archive}"],
+            check=True,
+            stdout=subprocess.DEVNULL,
+        )
 
 
 class OnlineTest(LossTest):
@@ -75,7 +82,9 @@ class OnlineTest(LossTest):
         self.survivor.start_listening()
 
     def accept(self, *words, saying=": continues"):
-        return self.cluster.run_until_ok("cluster", "accept-loss", "t", "--without", "4,5", "--yes", *words, saying=saying)
+        return self.cluster.run_until_ok(
+            "cluster", "accept-loss", "t", "--without", "4,5", "--yes", *words, saying=saying
+        )
 
     def test_every_reader_gets_every_new_record(self):
         self.start()
@@ -83,15 +92,20 @@ class OnlineTest(LossTest):
         cluster, backup = self.cluster, self.lab.directory / "backup"
         standby = Cairn(self.lab, "west", without=["aged", "secured"])
         mirror = standby.start_mirror("run", "--from", cluster.address, "t")
-        followers = [self.lab.start("follower", cluster.command("consume", "t", "--follow", "--timeout", "300")),
-                     self.lab.start("kcat", [*kcat_command(cluster.address, "consumer"), "-C", "-u", "-E", "-t", "t"])]
+        followers = [
+            self.lab.start("follower", cluster.command("consume", "t", "--follow", "--timeout", "300")),
+            self.lab.start("kcat", [*kcat_command(cluster.address, "consumer"), "-C", "-u", "-E", "-t", "t"]),
+        ]
         self.leave_survivor_behind("t", "payments")
         self.put(ARCHIVED)
         cluster.run_until_ok("archive", "flush", "t")
         flushed = set(self.archive.glob("*/topics/t~*/0/*"))
         self.put(LOST)
-        readers = [lambda: self.read("--group", "native"), lambda: self.read("--queue", "jobs"),
-                   lambda: self.kcat("-X", "auto.offset.reset=earliest", "-G", "kafka", "t")]
+        readers = [
+            lambda: self.read("--group", "native"),
+            lambda: self.read("--queue", "jobs"),
+            lambda: self.kcat("-X", "auto.offset.reset=earliest", "-G", "kafka", "t"),
+        ]
         for reader in readers:
             self.assertEqual(reader(), OLD + ARCHIVED + LOST)
         for follower in followers:
@@ -103,7 +117,9 @@ class OnlineTest(LossTest):
             path.unlink()  # a new leader may archive before its delay has passed
 
         plan = self.accept("--dry-run", saying="(?s)would continue.*payments")
-        self.assertRegex(plan, f"node 3 and the archive; any records from offset 20 on are lost\n.* begin at offset {AFTER_GAP}")
+        self.assertRegex(
+            plan, f"node 3 and the archive; any records from offset 20 on are lost\n.* begin at offset {AFTER_GAP}"
+        )
         self.accept()
         self.assertEqual(self.read(), OLD + ARCHIVED)
         self.put(NEW)
@@ -137,7 +153,15 @@ class OnlineTest(LossTest):
         chain.symlink_to(chain)  # every access fails
         self.lose()
         self.accept("--dry-run", "--without-archive", saying="would continue from the log of node 3;")
-        self.cluster.fails("cluster", "accept-loss", "t", "--without", "4,5", "--yes", saying="(?s)archive may reach beyond.*--without-archive")
+        self.cluster.fails(
+            "cluster",
+            "accept-loss",
+            "t",
+            "--without",
+            "4,5",
+            "--yes",
+            saying="(?s)archive may reach beyond.*--without-archive",
+        )
         self.accept("--without-archive")
         self.put(NEW)
         self.assertEqual(self.read(), OLD + NEW)
@@ -181,7 +205,15 @@ class OnlineTest(LossTest):
         self.trim_archive(older, "base\n")
         self.lose()
         self.accept("--dry-run", "--without-archive", saying="would continue from the log of node 3;")
-        self.cluster.fails("cluster", "accept-loss", "t", "--without", "4,5", "--yes", saying="compacted copy .* offset 20; save them first")
+        self.cluster.fails(
+            "cluster",
+            "accept-loss",
+            "t",
+            "--without",
+            "4,5",
+            "--yes",
+            saying="compacted copy .* offset 20; save them first",
+        )
 
     def test_offsets_stay_contiguous_on_request(self):
         self.start(archives=False)
@@ -199,7 +231,16 @@ class OfflineTest(LossTest):
     """The controller and the internal topics lose records, too."""
 
     def transact(self, value):
-        command = [*kcat_command(self.cluster.address, "producer"), "-P", "-t", "ledger", "-X", "transactional.id=shop", "-m", "60"]
+        command = [
+            *kcat_command(self.cluster.address, "producer"),
+            "-P",
+            "-t",
+            "ledger",
+            "-X",
+            "transactional.id=shop",
+            "-m",
+            "60",
+        ]
         subprocess.run(command, input=value + "\n", text=True, check=True, capture_output=True, timeout=LIMIT_S)
 
     def new_producer_id(self):
@@ -235,9 +276,11 @@ class OfflineTest(LossTest):
         self.assertGreater(self.new_producer_id(), lost_producer + 1000)
         self.put(NEW)
         self.assertEqual(self.read(), OLD + ARCHIVED + NEW)
-        self.assertEqual(self.read("--group", "g")[-len(NEW):], NEW)
+        self.assertEqual(self.read("--group", "g")[-len(NEW) :], NEW)
         self.transact("new")
-        wait_until(lambda: self.read(topic="ledger") == ["old", *["archived"] * 3, "new"], "the transactions are readable")
+        wait_until(
+            lambda: self.read(topic="ledger") == ["old", *["archived"] * 3, "new"], "the transactions are readable"
+        )
         self.assertGreater(register(self.survivor.port, "t-value", avro("new")), lost_schema)
         self.expect_archive(OLD + ARCHIVED + NEW)
 
@@ -252,8 +295,14 @@ class CrowdedTest(LossTest):
                 while True:
                     self.addCleanup(KafkaClient(node.port, None).close)
         self.survivor.start_ready()
-        self.assertTrue(wait_until(lambda: any(NEW[-1].encode() in path.read_bytes() for path in self.survivor.data.glob("topics/*/0/*.store")),
-                                   "the node has the new records"))
+        self.assertTrue(
+            wait_until(
+                lambda: any(
+                    NEW[-1].encode() in path.read_bytes() for path in self.survivor.data.glob("topics/*/0/*.store")
+                ),
+                "the node has the new records",
+            )
+        )
 
 
 unittest.main()

@@ -1,4 +1,5 @@
 """duties_test.py CAIRN: a real node reports the background work that it cannot do, and cleans up after interrupted work."""
+
 import json
 import re
 import shutil
@@ -13,7 +14,11 @@ CAIRN = sys.argv.pop(1)
 
 
 def age_of(node, duty, event):
-    return float(re.search(rf'^cairn_duty_age_seconds{{duty="{duty}",of="{event}"}} (\S+)', node.get("/metrics"), re.MULTILINE)[1])
+    return float(
+        re.search(rf'^cairn_duty_age_seconds{{duty="{duty}",of="{event}"}} (\S+)', node.get("/metrics"), re.MULTILINE)[
+            1
+        ]
+    )
 
 
 class DutiesTest(unittest.TestCase):
@@ -30,7 +35,9 @@ class DutiesTest(unittest.TestCase):
         obstacle.mkdir()
         cluster.run("topic", "alter", "orders", "--retention-ms", "1")
 
-        problem = r'\(node-1\): background duty "retention" has been failing for \d+ s: partition orders/0: .*log-start.new'
+        problem = (
+            r'\(node-1\): background duty "retention" has been failing for \d+ s: partition orders/0: .*log-start.new'
+        )
         cluster.run_until_ok("cluster", "why", saying=problem)
         cluster.fails("cluster", "health", saying=problem)
         self.assertGreater(age_of(node, "retention", "problem"), 0)
@@ -66,9 +73,14 @@ class DutiesTest(unittest.TestCase):
         cluster.await_settled()
         key = cluster.secrets / "node-key.pem"
         original = key.read_bytes()
-        for spoil, subject in ((lambda: key.write_text("no key\n"), "the certificates"), (key.unlink, "the security files")):
+        for spoil, subject in (
+            (lambda: key.write_text("no key\n"), "the certificates"),
+            (key.unlink, "the security files"),
+        ):
             spoil()
-            cluster.run_until_ok("cluster", "why", saying=f'"security_reload" has been failing .*{subject}: .*node-key.pem')
+            cluster.run_until_ok(
+                "cluster", "why", saying=f'"security_reload" has been failing .*{subject}: .*node-key.pem'
+            )
             key.write_bytes(original)
             cluster.run_until_ok("cluster", "health")
 
@@ -90,7 +102,9 @@ class LeftoversTest(unittest.TestCase):
         self.node = self.cluster.nodes[0]
 
     def verify(self):
-        done = subprocess.run([CAIRN, "log", "verify", self.node.data, "--output", "json"], capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            [CAIRN, "log", "verify", self.node.data, "--output", "json"], capture_output=True, text=True, check=False
+        )
         report = json.loads(done.stdout)
         self.assertEqual(done.returncode, 0 if report["ok"] else 1)
         return report

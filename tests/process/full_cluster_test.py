@@ -1,6 +1,7 @@
 """full_cluster_test.py CAIRN FILE_SYSTEM [PARTITIONS]: a secured cluster with active groups fills its volumes and restarts.
 
 Expiry and each remedy of the runbook free it. Requires root, and a mount namespace of its own."""
+
 import os
 import random
 import resource
@@ -60,7 +61,9 @@ class Group(threading.Thread):
         try:
             client.ask(10, 0, text("readers"))
             while True:
-                offsets = array(*(struct.pack(">iq", partition, self.commits) + text("") for partition in range(PARTITIONS)))
+                offsets = array(
+                    *(struct.pack(">iq", partition, self.commits) + text("") for partition in range(PARTITIONS))
+                )
                 request = text("readers") + struct.pack(">ihq", -1, 0, -1) + array(text("events") + offsets)
                 if client.ask(8, 2, request)[-2:] != b"\0\0":
                     return
@@ -112,9 +115,25 @@ class Drill:
         if not records.exists():
             value = os.urandom(5000).hex()
             records.write_text("".join(f"{number}:{value}\n" for number in range(VOLUME_MB * 130)))
-        words = ["-P", "-b", self.cluster.address, "-t", topic, "-K", ":", "-l", str(records), "-X", "queue.buffering.max.kbytes=8000"]
+        words = [
+            "-P",
+            "-b",
+            self.cluster.address,
+            "-t",
+            topic,
+            "-K",
+            ":",
+            "-l",
+            str(records),
+            "-X",
+            "queue.buffering.max.kbytes=8000",
+        ]
         producer = self.lab.start("producer", [*kcat_command(self.cluster.address, "producer"), *words])
-        wait_until(lambda: self.full_nodes() >= 2 and time.monotonic() - self.group.committed_at > 5, "the volumes are full", LIMIT_S)
+        wait_until(
+            lambda: self.full_nodes() >= 2 and time.monotonic() - self.group.committed_at > 5,
+            "the volumes are full",
+            LIMIT_S,
+        )
         producer.stop()
 
     def restart(self, how):
@@ -136,7 +155,11 @@ class Drill:
     def expect_recovery(self, remedy):
         began, before = time.monotonic(), self.free_mb()
         try:
-            wait_until(lambda: all(volume.free_bytes() > ROOM_BYTES for volume in self.volumes), f"{remedy} frees space", LIMIT_S)
+            wait_until(
+                lambda: all(volume.free_bytes() > ROOM_BYTES for volume in self.volumes),
+                f"{remedy} frees space",
+                LIMIT_S,
+            )
             freed_s = time.monotonic() - began
             commits = self.group.commits
             self.cluster.await_settled()
@@ -151,7 +174,9 @@ class Drill:
         self.cluster.run_until_ok("topic", "alter", topic, *words, limit_s=LIMIT_S)
 
     def delete_records(self, topic):
-        self.cluster.run_until_ok("topic", "delete-records", topic, "--before", "end", "--yes", "--timeout", "60", limit_s=LIMIT_S)
+        self.cluster.run_until_ok(
+            "topic", "delete-records", topic, "--before", "end", "--yes", "--timeout", "60", limit_s=LIMIT_S
+        )
 
     def move_a_replica(self):
         """Frees the last full node. A majority of the replicas must have space to commit the move."""
@@ -162,7 +187,9 @@ class Drill:
         spare.joins, spare.environment = [first], first.environment
         spare.start_listening()
         wait_until(lambda: spare.name in self.cluster.node_ids(), "the spare node joins", LIMIT_S)
-        self.cluster.run_until_ok("cluster", "move", "bulk", "0", "--from", first.name, "--to", spare.name, limit_s=LIMIT_S)
+        self.cluster.run_until_ok(
+            "cluster", "move", "bulk", "0", "--from", first.name, "--to", spare.name, limit_s=LIMIT_S
+        )
         wait_until(lambda: self.volumes[0].free_bytes() > ROOM_BYTES, "the move frees space", LIMIT_S)
         print(f"{FILE_SYSTEM}, a move: {self.free_mb()} MB free", flush=True)
 

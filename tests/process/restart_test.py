@@ -1,4 +1,5 @@
 """restart_test.py CAIRN: real nodes restart from an old metadata snapshot, or on a busy machine."""
+
 import signal
 import sys
 import unittest
@@ -14,9 +15,13 @@ class RestartTest(unittest.TestCase):
         lab = self.enterContext(Lab(CAIRN))
         admin, old, new = (lab.write(name, f"password-is-{name}\n") for name in ("admin", "old", "new"))
         operator = ("--user", "admin", "--password-file", admin)
-        cluster = Cairn(lab, "node", 3, ("--passwords", "--admin-password-file", admin, "--retention-interval-ms", "100"), operator)
+        cluster = Cairn(
+            lab, "node", 3, ("--passwords", "--admin-password-file", admin, "--retention-interval-ms", "100"), operator
+        )
         cluster.await_settled()
-        cluster.run("topic", "create", "orders", "--partitions", "3", "--replication-factor", "1", "--retention-bytes", "1")
+        cluster.run(
+            "topic", "create", "orders", "--partitions", "3", "--replication-factor", "1", "--retention-bytes", "1"
+        )
         for user in ("shop", "former"):
             cluster.run("user", "set", user, "--new-password-file", old)
         aged.force_snapshot(cluster.nodes, operator)
@@ -51,7 +56,9 @@ class RestartTest(unittest.TestCase):
         for _ in range(20):
             node = Node(lab, "node")
             node.start_ready()
-            self.assertEqual((node.metric("cairn_metadata_caught_up"), node.metric("cairn_retention_waiting_seconds")), (1, 0))
+            self.assertEqual(
+                (node.metric("cairn_metadata_caught_up"), node.metric("cairn_retention_waiting_seconds")), (1, 0)
+            )
             self.assertEqual(node.stop(signal.SIGTERM), 0, node.output()[-3000:])
 
 

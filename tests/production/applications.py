@@ -1,4 +1,5 @@
 """The clients of the suite `production`. Each is a thread with its own user, and records what the cluster confirmed to it."""
+
 import json
 import random
 import threading
@@ -22,13 +23,24 @@ from harness import LIMIT_S
 
 PARTITIONS = 4
 CUSTOMERS = 20  # a multiple of PARTITIONS, so that a customer's orders are in one partition
-REFUSALS = (KafkaError._AUTHENTICATION, KafkaError.TOPIC_AUTHORIZATION_FAILED, KafkaError.GROUP_AUTHORIZATION_FAILED,
-            KafkaError.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, KafkaError.CLUSTER_AUTHORIZATION_FAILED)
+REFUSALS = (
+    KafkaError._AUTHENTICATION,
+    KafkaError.TOPIC_AUTHORIZATION_FAILED,
+    KafkaError.GROUP_AUTHORIZATION_FAILED,
+    KafkaError.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+    KafkaError.CLUSTER_AUTHORIZATION_FAILED,
+)
 
 
 def schema(version):
     added = [{"name": f"added{number}", "type": "int", "default": 0} for number in range(version)]
-    return json.dumps({"type": "record", "name": "Order", "fields": [{"name": "number", "type": "long"}, {"name": "note", "type": "bytes"}, *added]})
+    return json.dumps(
+        {
+            "type": "record",
+            "name": "Order",
+            "fields": [{"name": "number", "type": "long"}, {"name": "note", "type": "bytes"}, *added],
+        }
+    )
 
 
 class Application(threading.Thread):
@@ -36,7 +48,11 @@ class Application(threading.Thread):
 
     def __init__(self, address, user):
         super().__init__(name=user, daemon=True)
-        self.settings = kafka_settings(address, user) | {"log_level": 0, "error_cb": self.note, "reconnect.backoff.max.ms": 1000}
+        self.settings = kafka_settings(address, user) | {
+            "log_level": 0,
+            "error_cb": self.note,
+            "reconnect.backoff.max.ms": 1000,
+        }
         self.registry = SchemaRegistryClient(registry_settings(address, user) | {"max.retries": 10})
         self.deserializer = AvroDeserializer(self.registry)
         self.ending = threading.Event()
@@ -53,11 +69,17 @@ class Application(threading.Thread):
             if message.error():
                 self.note(message.error())
             else:
-                yield message, self.deserializer(message.value(), SerializationContext(message.topic(), MessageField.VALUE))
+                yield (
+                    message,
+                    self.deserializer(message.value(), SerializationContext(message.topic(), MessageField.VALUE)),
+                )
 
     def subscribe(self, topic, **settings):
-        consumer = Consumer(self.settings | {"group.id": self.name, "auto.offset.reset": "earliest", "check.crcs": True}
-                            | {name.replace("_", "."): value for name, value in settings.items()})
+        consumer = Consumer(
+            self.settings
+            | {"group.id": self.name, "auto.offset.reset": "earliest", "check.crcs": True}
+            | {name.replace("_", "."): value for name, value in settings.items()}
+        )
         consumer.subscribe([topic])
         return consumer
 
@@ -101,7 +123,10 @@ class Writer(Application):
                 self.ledger.append(number)
                 self.waits[phase] = max(self.waits[phase], message.latency())
 
-        value = self.serializer({"number": number, "note": random.Random(number).randbytes(1000)}, SerializationContext(self.topic, MessageField.VALUE))
+        value = self.serializer(
+            {"number": number, "note": random.Random(number).randbytes(1000)},
+            SerializationContext(self.topic, MessageField.VALUE),
+        )
         self.producer.produce(self.topic, value, str(number), number % PARTITIONS, on_delivery=delivered)
         self.sent += 1
         if self.sent % PARTITIONS == 0:
@@ -170,7 +195,12 @@ class Billing(Application):
         self.producer.begin_transaction()
         for order in orders:
             number = order["number"]
-            self.producer.produce("invoices", self.serializer(order, SerializationContext("invoices", MessageField.VALUE)), str(number), number % PARTITIONS)
+            self.producer.produce(
+                "invoices",
+                self.serializer(order, SerializationContext("invoices", MessageField.VALUE)),
+                str(number),
+                number % PARTITIONS,
+            )
             self.producer.produce("customers", str(number), str(number % CUSTOMERS))
 
 
@@ -187,7 +217,12 @@ class Reader(Application):
         super().__init__(address, user)
         self.pause_s, self.offsets = pause_s, {}
         # Without small buffers, the library would hide a slow application from the cluster.
-        small = {"queued_max_messages_kbytes": 16, "max_partition_fetch_bytes": 16_384, "fetch_queue_backoff_ms": 10, "group_protocol": "consumer"}
+        small = {
+            "queued_max_messages_kbytes": 16,
+            "max_partition_fetch_bytes": 16_384,
+            "fetch_queue_backoff_ms": 10,
+            "group_protocol": "consumer",
+        }
         self.consumer = self.subscribe(topic, **(small if pause_s else {}))
 
     def step(self):
@@ -195,10 +230,14 @@ class Reader(Application):
         for _, record in self.records([] if message is None else [message]):
             number = record["number"]
             assert record["note"] == random.Random(number).randbytes(1000), f"record {number} is corrupt"
-            assert number < PARTITIONS or number - PARTITIONS in self.offsets, f"record {number - PARTITIONS} was skipped"
+            assert number < PARTITIONS or number - PARTITIONS in self.offsets, (
+                f"record {number - PARTITIONS} was skipped"
+            )
             if number not in self.offsets:
                 self.ledger.append(number)
-            assert self.offsets.setdefault(number, message.offset()) == message.offset(), f"record {number} is stored twice"
+            assert self.offsets.setdefault(number, message.offset()) == message.offset(), (
+                f"record {number} is stored twice"
+            )
             time.sleep(self.pause_s)  # the application's work
 
 
@@ -228,7 +267,9 @@ class Mailer(Application):
             if number % 50 == 3 and message.delivery_count() == 1:
                 self.consumer.acknowledge(message, AcknowledgeType.RELEASE)
             else:
-                self.consumer.acknowledge(message, AcknowledgeType.REJECT if is_undeliverable(number) else AcknowledgeType.ACCEPT)
+                self.consumer.acknowledge(
+                    message, AcknowledgeType.REJECT if is_undeliverable(number) else AcknowledgeType.ACCEPT
+                )
                 finished.append(number)
         if finished:
             committed = {place.partition for place, error in self.consumer.commit_sync(30).items() if error is None}

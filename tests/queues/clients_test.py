@@ -2,6 +2,7 @@
 
 A worker releases "flaky" jobs once, rejects "bad" ones, and prints "finished JOB" when that is confirmed.
 """
+
 import collections
 import os
 import re
@@ -15,14 +16,19 @@ from harness import LIMIT_S, Cairn, Kafka, Lab, free_ports, wait_until
 from queue_client import Queue
 
 HERE, CLIENTS = Path(__file__).resolve().parent, os.environ["CLIENTS"]
-WORKERS = (["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{CLIENTS}/mvn/*", str(HERE / "Worker.java")],
-           [sys.executable, "-B", str(HERE / "worker.py")], [f"{CLIENTS}/go/queues", "work"])
+WORKERS = (
+    ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{CLIENTS}/mvn/*", str(HERE / "Worker.java")],
+    [sys.executable, "-B", str(HERE / "worker.py")],
+    [f"{CLIENTS}/go/queues", "work"],
+)
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 
 
 class ClientsTest(unittest.TestCase):
     def finished(self):
-        return collections.Counter(job for worker in self.workers for job in re.findall(r"^finished (\S+)\n", worker.output(), re.MULTILINE))
+        return collections.Counter(
+            job for worker in self.workers for job in re.findall(r"^finished (\S+)\n", worker.output(), re.MULTILINE)
+        )
 
     def send(self):
         """Sends a batch to each partition."""
@@ -40,7 +46,9 @@ class ClientsTest(unittest.TestCase):
             for worker in self.workers:
                 self.assertTrue(worker.is_running(), worker.output()[-3000:])
             self.send()
-            return self.rounds >= len(CODECS) and all(worker.output().count("finished") > count for worker, count in zip(self.workers, before, strict=True))
+            return self.rounds >= len(CODECS) and all(
+                worker.output().count("finished") > count for worker, count in zip(self.workers, before, strict=True)
+            )
 
         wait_until(all_have_worked, "every worker has finished a job")
         wait_until(lambda: queue.total("lag") == 1, "only the slow job is left")
@@ -54,15 +62,32 @@ class ClientsTest(unittest.TestCase):
             node.flags += ["--kafka-gateway-addr", gateway]
             node.start()
         for topic in ("jobs", "letters"):
-            command = ("topic", "create", topic, "--partitions", "3", "--replication-factor", "3", "--config", "errors.deadletterqueue.group.enable=true")
-            wait_until(lambda command=command: cluster.attempt(*command).returncode == 0 or cluster.ends(command[2]), f"{topic} exists")
+            command = (
+                "topic",
+                "create",
+                topic,
+                "--partitions",
+                "3",
+                "--replication-factor",
+                "3",
+                "--config",
+                "errors.deadletterqueue.group.enable=true",
+            )
+            wait_until(
+                lambda command=command: cluster.attempt(*command).returncode == 0 or cluster.ends(command[2]),
+                f"{topic} exists",
+            )
         queue = Queue(cluster, "jobs")
         queue.set("--lock", "1h", "--dead-letters", "letters", "--deliveries", "100")
         queue.send("slow")
         slow, victim = queue.take(1), queue.coordinator()
         self.sent, self.rounds = [], 0
         self.producers = [queue.producer(compression_type=codec, enable_idempotence=True) for codec in CODECS]
-        self.workers = [lab.start("worker", [*command, address, "jobs"]) for command in WORKERS for address in (cluster.address, gateways[victim - 1])]
+        self.workers = [
+            lab.start("worker", [*command, address, "jobs"])
+            for command in WORKERS
+            for address in (cluster.address, gateways[victim - 1])
+        ]
         self.keep_all_busy(queue)
 
         # A client may drop the acknowledgements for a former leader. Those jobs return with their locks.
@@ -74,25 +99,42 @@ class ClientsTest(unittest.TestCase):
         self.keep_all_busy(queue)
 
         # A confirmation may be lost with the node, so each job is only known to have been received.
-        received = {job for worker in self.workers for job in re.findall(r"^finishing (\S+)\n", worker.output(), re.MULTILINE)}
+        received = {
+            job for worker in self.workers for job in re.findall(r"^finishing (\S+)\n", worker.output(), re.MULTILINE)
+        }
         self.assertEqual(received, set(self.sent))
         self.assertEqual([job for job, times in self.finished().items() if times > 1], [])
-        self.assertEqual(set(cluster.run("consume", "letters", "--linearizable").split()), {job for job in self.sent if job.startswith("bad")})
+        self.assertEqual(
+            set(cluster.run("consume", "letters", "--linearizable").split()),
+            {job for job in self.sent if job.startswith("bad")},
+        )
 
 
 class MigrationTest(unittest.TestCase):
     def test_the_mirror_copies_the_settings_that_a_queue_has_from_its_brokers(self):
         lab = self.enterContext(Lab(os.environ["CAIRN"], self.enterContext(tempfile.TemporaryDirectory())))
-        state = [f"share.coordinator.state.topic.{name}=1" for name in ("replication.factor", "min.isr", "num.partitions")]
-        kafka = Kafka(lab, f"{CLIENTS}/mvn", 1, ("group.share.record.lock.duration.ms=60000", "group.share.delivery.count.limit=10", *state))
+        state = [
+            f"share.coordinator.state.topic.{name}=1" for name in ("replication.factor", "min.isr", "num.partitions")
+        ]
+        kafka = Kafka(
+            lab,
+            f"{CLIENTS}/mvn",
+            1,
+            ("group.share.record.lock.duration.ms=60000", "group.share.delivery.count.limit=10", *state),
+        )
         admin = AdminClient({"bootstrap.servers": kafka.address})
         admin.create_topics([NewTopic("jobs", 1)])["jobs"].result()
         worker = lab.start("worker", [*WORKERS[1], kafka.address, "jobs"])
         producer = Queue(kafka, "jobs").producer()
-        wait_until(lambda: producer.produce("jobs", "job") or "finished" in worker.output(), "the queue has a start offset")
+        wait_until(
+            lambda: producer.produce("jobs", "job") or "finished" in worker.output(), "the queue has a start offset"
+        )
         node = Cairn(lab, "node")
         node.run("mirror", "run", "--once", "jobs", "--from", kafka.address)
-        self.assertEqual(node.json("queue", "describe", "jobs")["settings"], {"share.record.lock.duration.ms": "60000", "share.delivery.count.limit": "10"})
+        self.assertEqual(
+            node.json("queue", "describe", "jobs")["settings"],
+            {"share.record.lock.duration.ms": "60000", "share.delivery.count.limit": "10"},
+        )
 
 
 if __name__ == "__main__":

@@ -1,4 +1,5 @@
 """A million delayed jobs in one queue. It prints the figures of docs/queues.md. See tests/queues/run."""
+
 import os
 import random
 import re
@@ -19,12 +20,16 @@ def now_ms():
 
 class DelaysTest(unittest.TestCase):
     def resident_bytes(self):
-        return float(re.search(r"^cairn_process_resident_memory_bytes (\S+)", get(self.node.ports[0], "/metrics"), re.MULTILINE)[1])
+        return float(
+            re.search(r"^cairn_process_resident_memory_bytes (\S+)", get(self.node.ports[0], "/metrics"), re.MULTILINE)[
+                1
+            ]
+        )
 
     def lateness_ms(self, queue, producer):
         due_ms = now_ms() + 500
         producer.produce(queue.name, "soon", headers={"cairn-deliver-at": str(due_ms)})
-        job, = queue.take(1)
+        (job,) = queue.take(1)
         late_ms = now_ms() - due_ms
         self.assertEqual((value_of(job), queue.acknowledge([job])), ("soon", []))
         return late_ms
@@ -37,10 +42,18 @@ class DelaysTest(unittest.TestCase):
         self.node.run("queue", "create", queue.name, "--topics", queue.name)
         producer = queue.producer(queue_buffering_max_messages=JOBS)
         for _ in range(JOBS):
-            producer.produce(queue.name, "later", headers={"cairn-deliver-at": str(now_ms() + dice.randrange(HOUR_MS, 720 * HOUR_MS))})
+            producer.produce(
+                queue.name,
+                "later",
+                headers={"cairn-deliver-at": str(now_ms() + dice.randrange(HOUR_MS, 720 * HOUR_MS))},
+            )
         self.assertEqual(producer.flush(LIMIT_S), 0)
         before, began_ms = self.resident_bytes(), now_ms()
-        wait_until(lambda: self.assertEqual(queue.receive(1), []) or queue.total("delayed") == JOBS, "all jobs are delayed", 300)
+        wait_until(
+            lambda: self.assertEqual(queue.receive(1), []) or queue.total("delayed") == JOBS,
+            "all jobs are delayed",
+            300,
+        )
         bytes_per_job = (self.resident_bytes() - before) / JOBS
         print(f"scheduled in {now_ms() - began_ms} ms, with {bytes_per_job:.0f} resident bytes each")
         print(f"due jobs came up to {max(self.lateness_ms(queue, producer) for _ in range(10))} ms late")

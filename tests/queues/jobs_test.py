@@ -1,4 +1,5 @@
 """The life of jobs on one node. See tests/queues/run."""
+
 import json
 import os
 import tempfile
@@ -44,9 +45,16 @@ class JobsTest(unittest.TestCase):
         wait_until(lambda: not queue.receive() and queue.total("failed") == 3, "all have failed")
         wait_until(lambda: "does not exist" in queue.describe().get("dead_letter_error", ""), "the cause is shown")
         wait_until(lambda: queue.metric("cairn_queue_dead_letters_blocked") == 1, "the metric shows it")
-        wait_until(lambda: "queue failing: cannot write dead letters" in self.node.attempt("cluster", "why").stdout, "`cluster why` shows it")
-        self.node.run("topic", "create", "letters", *TAKES_LETTERS, "--config", "confluent.value.schema.validation=true")
-        self.assertNotEqual(self.node.attempt("produce", "letters", stdin="only letters need no schema\n").returncode, 0)
+        wait_until(
+            lambda: "queue failing: cannot write dead letters" in self.node.attempt("cluster", "why").stdout,
+            "`cluster why` shows it",
+        )
+        self.node.run(
+            "topic", "create", "letters", *TAKES_LETTERS, "--config", "confluent.value.schema.validation=true"
+        )
+        self.assertNotEqual(
+            self.node.attempt("produce", "letters", stdin="only letters need no schema\n").returncode, 0
+        )
         wait_until(lambda: queue.total("lag") == 0, "the letters are written")
         wait_until(lambda: "dead letters" not in self.node.attempt("cluster", "why").stdout, "the finding ends")
         letters = read_records(self.node.address, "letters")
@@ -61,7 +69,9 @@ class JobsTest(unittest.TestCase):
         for value, at in (("later", due_ms + 3_600_000), ("soon", due_ms), ("now", "no number")):
             producer.produce(queue.name, value, headers={"cairn-deliver-at": str(at)})
         producer.flush(LIMIT_S)
-        self.assertEqual(sorted((value_of(job), job["deliveryCount"]) for job in queue.take(2)), [("now", 1), ("soon", 1)])
+        self.assertEqual(
+            sorted((value_of(job), job["deliveryCount"]) for job in queue.take(2)), [("now", 1), ("soon", 1)]
+        )
         self.assertGreaterEqual(time.time() * 1000, due_ms)
         wait_until(lambda: queue.total("delayed") == 1, "one job is delayed")
 
@@ -74,13 +84,21 @@ class JobsTest(unittest.TestCase):
         jobs = queue.take(6)
         queue.acknowledge([jobs[0], *jobs[4:]])
         queue.acknowledge([jobs[3]], "RELEASE", delayMs=3_600_000)
-        command, console = queue.describe()["partitions"][0], json.loads(get(self.node.ports[0], "/groups.json?group=viewed"))["partitions"][0]
+        command, console = (
+            queue.describe()["partitions"][0],
+            json.loads(get(self.node.ports[0], "/groups.json?group=viewed"))["partitions"][0],
+        )
         wait_until(lambda: queue.metric("cairn_group_lag_records") == 7, "the metric has the lag")
         self.assertEqual((command["lag"], console["lag"]), (7, 7))
         for state, count in {"available": 4, "acquired": 2, "delayed": 1, "failed": 0}.items():
             self.assertEqual((command[state], console[state]), (count, count))
-            wait_until(lambda state=state, count=count: queue.metric("cairn_queue_records", state) == count, f"the metric has {state}")
-        self.assertEqual(command["oldest"], {"offset": 1, "timestamp_ms": hour_ago_ms + 1, "deliveries": 1, "holder": "w"})
+            wait_until(
+                lambda state=state, count=count: queue.metric("cairn_queue_records", state) == count,
+                f"the metric has {state}",
+            )
+        self.assertEqual(
+            command["oldest"], {"offset": 1, "timestamp_ms": hour_ago_ms + 1, "deliveries": 1, "holder": "w"}
+        )
         self.assertEqual((console["oldest_offset"], console["member"]), (1, "w"))
         wait_until(lambda: (queue.metric("cairn_queue_oldest_seconds") or 0) > 3599, "the metric has the age")
 
@@ -88,15 +106,36 @@ class JobsTest(unittest.TestCase):
         queue = self.queue("strict")
         queue.send("a")
         job = queue.take(1)[0]
-        valid = {"group": "strict", "topics": ["strict"], "worker": "w", "acknowledgements": [acknowledgement(job, "ACCEPT")]}
-        for wrong in ({"worker": ""}, {"maxRecords": 10_001}, {"waitMs": -1}, {"topics": ["__groups"]},
-                      {"acknowledgements": [acknowledgement(job, "ACCEPT"), acknowledgement(job, "RELEASE", delayMs=2**30)]}):
-            self.assertEqual(self.node.call("cairn.v1.Queues/Receive", valid | wrong).get("code"), "invalid_argument", wrong)
+        valid = {
+            "group": "strict",
+            "topics": ["strict"],
+            "worker": "w",
+            "acknowledgements": [acknowledgement(job, "ACCEPT")],
+        }
+        for wrong in (
+            {"worker": ""},
+            {"maxRecords": 10_001},
+            {"waitMs": -1},
+            {"topics": ["__groups"]},
+            {"acknowledgements": [acknowledgement(job, "ACCEPT"), acknowledgement(job, "RELEASE", delayMs=2**30)]},
+        ):
+            self.assertEqual(
+                self.node.call("cairn.v1.Queues/Receive", valid | wrong).get("code"), "invalid_argument", wrong
+            )
         self.assertEqual(queue.acknowledge([job, job | {"offset": 9}], worker="other"), ["LOCK_LOST", "NOT_DELIVERED"])
         before = self.node.run("export", "--only", "groups")
-        for wrong in ("share.delivery.count.limit=1", "share.auto.offset.reset=by_duration:1h", "share.isolation.level=all",
-                      "errors.deadletterqueue.topic.name=__groups", "share.heartbeat.interval.ms=50000", "share.what=1"):
-            self.assertIn(wrong.split("=")[0], self.node.attempt("group", "set", "strict", "--lock", "5s", "--config", wrong).stderr)
+        for wrong in (
+            "share.delivery.count.limit=1",
+            "share.auto.offset.reset=by_duration:1h",
+            "share.isolation.level=all",
+            "errors.deadletterqueue.topic.name=__groups",
+            "share.heartbeat.interval.ms=50000",
+            "share.what=1",
+        ):
+            self.assertIn(
+                wrong.split("=")[0],
+                self.node.attempt("group", "set", "strict", "--lock", "5s", "--config", wrong).stderr,
+            )
         self.assertEqual(self.node.run("export", "--only", "groups"), before)
         self.node.fails("group", "delete", "strict", "--yes", saying="has members")
         self.node.fails("consume", "strict", "--group", "strict", saying="queue")
@@ -120,8 +159,12 @@ class JobsTest(unittest.TestCase):
         self.assertEqual(queue.receive(), [])
         wait_until(lambda: queue.describe()["state"] == "Empty", "nobody waits")
         connection = http_connection(self.node.ports[0])
-        connection.request("POST", "/cairn.v1.Queues/Receive", json.dumps({"group": "awaited", "topics": ["awaited"], "worker": "gone", "waitMs": 20_000}),
-                           {"content-type": "application/json"} | http_login(self.node.ports[0], "consumer"))
+        connection.request(
+            "POST",
+            "/cairn.v1.Queues/Receive",
+            json.dumps({"group": "awaited", "topics": ["awaited"], "worker": "gone", "waitMs": 20_000}),
+            {"content-type": "application/json"} | http_login(self.node.ports[0], "consumer"),
+        )
         wait_until(lambda: queue.describe()["state"] == "Stable", "the worker waits")
         self.node.fails("group", "delete", "awaited", "--yes", saying="has members")
         connection.close()
@@ -153,7 +196,9 @@ class JobsTest(unittest.TestCase):
 
     def test_only_the_first_start_follows_the_reset_setting(self):
         queue = self.queue("starting")
-        queue.set("--config", "share.auto.offset.reset=BY_DURATION:PT1H30M", "--config", "share.partition.max.record.locks=1")
+        queue.set(
+            "--config", "share.auto.offset.reset=BY_DURATION:PT1H30M", "--config", "share.partition.max.record.locks=1"
+        )
         for expected in ("1", "2"):
             producer = queue.producer()
             for hours in (2, 1, 0):
@@ -212,10 +257,18 @@ class JobsTest(unittest.TestCase):
         teams.manage("quota", "set", "--user", "shop", "--consume-rate", "1000")
         request = {"group": "shop-jobs", "topics": ["shop-jobs"], "worker": "w"}
         jobs = []
-        wait_until(lambda: jobs.extend(json.loads(teams.http("shop", "cairn.v1.Queues/Receive", request)[1]).get("jobs", [])) or jobs, "a job comes")
+        wait_until(
+            lambda: (
+                jobs.extend(json.loads(teams.http("shop", "cairn.v1.Queues/Receive", request)[1]).get("jobs", []))
+                or jobs
+            ),
+            "a job comes",
+        )
         request["acknowledgements"] = [acknowledgement(jobs[0], "ACCEPT")]
         response = json.loads(teams.http("shop", "cairn.v1.Queues/Receive", request)[1])
-        self.assertEqual((response["jobs"], response["refused"], Queue(teams.shop, "shop-jobs").total("lag")), ([], [], 1))
+        self.assertEqual(
+            (response["jobs"], response["refused"], Queue(teams.shop, "shop-jobs").total("lag")), ([], [], 1)
+        )
 
 
 if __name__ == "__main__":

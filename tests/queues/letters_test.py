@@ -1,4 +1,5 @@
 """Dead letters hold their jobs, and a redrive returns each job once. See tests/queues/run."""
+
 import base64
 import json
 import random
@@ -22,7 +23,10 @@ class LetterCase(QueueTest):
 
     def letter_headers(self, topic):
         lines = self.node.run("consume", topic, "--format", "json").splitlines()
-        return [{one["name"].removeprefix("__dlq.errors."): one["value"] for one in json.loads(line)["headers"]} for line in lines]
+        return [
+            {one["name"].removeprefix("__dlq.errors."): one["value"] for one in json.loads(line)["headers"]}
+            for line in lines
+        ]
 
     def send_large(self, queue, *values, **settings):
         producer, errors = queue.producer(message_max_bytes=20_000_000, **settings), []
@@ -34,14 +38,21 @@ class LetterCase(QueueTest):
 
 class CopyTest(LetterCase):
     def apply(self, name, more=""):
-        text = (f"topics: {{{name}: {{}}, {name}-dead: {{configs: {{{TAKES_LETTERS[1].replace('=', ': ')}}}}}}}\n"
-                f"groups: {{{name}: {{cairn.queue.topics: {name}, errors.deadletterqueue.topic.name: {name}-dead{more}}}}}")
+        text = (
+            f"topics: {{{name}: {{}}, {name}-dead: {{configs: {{{TAKES_LETTERS[1].replace('=', ': ')}}}}}}}\n"
+            f"groups: {{{name}: {{cairn.queue.topics: {name}, errors.deadletterqueue.topic.name: {name}-dead{more}}}}}"
+        )
         self.node.run("apply", "-", stdin=text)
         return Queue(self.node, name), text
 
     def test_an_applied_queue_copies_its_jobs_with_their_timestamps(self):
         queue, text = self.apply("applied")
-        self.node.run("produce", queue.name, "--jsonl", stdin='{"value": "a", "timestamp_ms": 1234}\n{"value": null, "timestamp_ms": 5}\n')
+        self.node.run(
+            "produce",
+            queue.name,
+            "--jsonl",
+            stdin='{"value": "a", "timestamp_ms": 1234}\n{"value": null, "timestamp_ms": 5}\n',
+        )
         self.fail_jobs(queue, 2)
         self.assertEqual([one["timestamp"] for one in self.letter_headers("applied-dead")], ["1234", "5"])
         self.assertEqual(self.redrive(queue)["redriven"], 2)
@@ -64,7 +75,9 @@ class CopyTest(LetterCase):
         teams.bulk.run("queue", "set", "shop-jobs", "--config", "errors.deadletterqueue.topic.name=bulk-letters")
         # This user has not chosen that topic, so the declaration must not send the jobs there.
         teams.shop.run_until_ok("queue", "set", "shop-jobs", "--topics", "shop-jobs")
-        teams.admin.run("queue", "set", "shop-jobs", "--lock", "1m", "--config", "errors.deadletterqueue.topic.name=bulk-letters")
+        teams.admin.run(
+            "queue", "set", "shop-jobs", "--lock", "1m", "--config", "errors.deadletterqueue.topic.name=bulk-letters"
+        )
         exported = teams.admin.run("export", "--only", "groups")
         self.assertIn("without their jobs", teams.admin.attempt("apply", "-", "--delete", stdin=exported).stderr)
         described = teams.admin.json("queue", "describe", "shop-jobs")
@@ -74,7 +87,10 @@ class CopyTest(LetterCase):
     def test_a_large_job_of_a_kafka_producer_comes_back(self):
         declared, (applied, _) = self.declare("scans"), self.apply("pages")
         self.node.run("topic", "alter", declared.name, "--config", "max.message.bytes=1000000")
-        for queue, body, settings in ((applied, random.Random(1).randbytes(2_000_000), {}), (declared, b"x" * 3_000_000, {"compression_type": "zstd"})):
+        for queue, body, settings in (
+            (applied, random.Random(1).randbytes(2_000_000), {}),
+            (declared, b"x" * 3_000_000, {"compression_type": "zstd"}),
+        ):
             self.send_large(queue, body, **settings)
             self.fail_jobs(queue, 1)
             self.assertEqual(self.redrive(queue)["redriven"], 1)
@@ -86,16 +102,28 @@ class CopyTest(LetterCase):
         queue.send("a" * 2000, "b", "c" * 2000, "d")
         queue.acknowledge(queue.take(4), "REJECT")
         self.await_total(queue, "dead_lettered", 2)
-        self.node.run_until_ok("queue", "describe", queue.name, saying="cannot copy 2 failed jobs to small, beginning with waiting/0 offset 0")
-        wait_until(lambda: "queue waiting cannot copy" in self.node.attempt("cluster", "why").stdout, "`cluster why` shows it")
+        self.node.run_until_ok(
+            "queue",
+            "describe",
+            queue.name,
+            saying="cannot copy 2 failed jobs to small, beginning with waiting/0 offset 0",
+        )
+        wait_until(
+            lambda: "queue waiting cannot copy" in self.node.attempt("cluster", "why").stdout, "`cluster why` shows it"
+        )
 
         self.node.run("topic", "delete-records", queue.name, "--before", "1", "--yes")
         self.await_total(queue, "dead_lettered", 3)
         self.node.run("topic", "alter", "small", "--max-record-bytes", "3000")
         self.await_total(queue, "dead_lettered", 4)
         self.assertNotIn("dead_letter_error", queue.describe())
-        self.assertEqual([(one["offset"], one.get("gone")) for one in self.letter_headers("small")], [("1", None), ("3", None), ("0", "true"), ("2", None)])
-        self.assertIn("waiting/0 offset 0: its record was removed", self.node.attempt("queue", "redrive", queue.name).stderr)
+        self.assertEqual(
+            [(one["offset"], one.get("gone")) for one in self.letter_headers("small")],
+            [("1", None), ("3", None), ("0", "true"), ("2", None)],
+        )
+        self.assertIn(
+            "waiting/0 offset 0: its record was removed", self.node.attempt("queue", "redrive", queue.name).stderr
+        )
         self.assertEqual(self.drain(queue), ["b", "d", "c" * 2000])
 
     def test_a_mass_failure_keeps_its_reasons(self):
@@ -119,7 +147,10 @@ class RedriveTest(LetterCase):
             done = self.node.attempt("queue", "redrive", queue.name, "--output", "json")
             result = json.loads(done.stdout)
             self.assertEqual((done.returncode, result["redriven"], result["skipped"]), (1, redriven, 2))
-            self.assertCountEqual([(job["partition"], job["offset"], "schema ID" in job["cause"]) for job in result["skipped_jobs"]], [(0, 2, True), (1, 2, True)])
+            self.assertCountEqual(
+                [(job["partition"], job["offset"], "schema ID" in job["cause"]) for job in result["skipped_jobs"]],
+                [(0, 2, True), (1, 2, True)],
+            )
         self.assertEqual(self.node.run("consume", queue.name, "--decode", "--from", "4").split(), ["1", "2", "3"] * 2)
 
         self.node.run("topic", "alter", queue.name, "--config", "confluent.value.schema.validation=false")

@@ -1,4 +1,5 @@
 """The daily work on queues. See tests/queues/run."""
+
 import json
 import os
 import re
@@ -70,9 +71,13 @@ class OperatorTest(QueueTest):
         self.declare("taken").send(1)
         self.node.run("consume", "taken", "--group", "readers")
         before = self.node.run("export", "--only", "topics,groups")
-        for words, error in ((("new", "--topics", "missing"), "missing"), (("readers", "--topics", "taken"), "consumer group"),
-                             (("new", "--topics", "taken", "--deliveries", "1"), "count.limit"), (("taken", "--topics", "taken-dead-letters"), "other topics"),
-                             (("new", "--topics", "taken", "--dead-letters", "taken"), "its own dead-letter topic")):
+        for words, error in (
+            (("new", "--topics", "missing"), "missing"),
+            (("readers", "--topics", "taken"), "consumer group"),
+            (("new", "--topics", "taken", "--deliveries", "1"), "count.limit"),
+            (("taken", "--topics", "taken-dead-letters"), "other topics"),
+            (("new", "--topics", "taken", "--dead-letters", "taken"), "its own dead-letter topic"),
+        ):
             self.assertIn(error, self.node.attempt("queue", "create", *words).stderr)
         self.node.fails("queue", "pause", "new", saying="new")
         self.assertEqual(self.node.run("export", "--only", "topics,groups"), before)
@@ -93,7 +98,13 @@ class OperatorTest(QueueTest):
         self.assertEqual(self.drain(queue), ["3", "4"])
 
     def test_an_applied_queue_discards_nothing_until_it_is_told_to(self):
-        self.node.run("apply", self.lab.write("state.yaml", "format: 1\ntopics: {applied: {partitions: 1}}\ngroups: {applied: {cairn.queue.topics: applied}}\n"))
+        self.node.run(
+            "apply",
+            self.lab.write(
+                "state.yaml",
+                "format: 1\ntopics: {applied: {partitions: 1}}\ngroups: {applied: {cairn.queue.topics: applied}}\n",
+            ),
+        )
         queue = Queue(self.node, "applied")
         queue.send(1)
         queue.acknowledge(queue.take(1), "REJECT")
@@ -102,7 +113,9 @@ class OperatorTest(QueueTest):
         queue.set("--discard-failed")
         self.await_total(queue, "discarded", 1)
         queue.send(2)
-        self.assertIn("discarded", self.node.attempt("consume", queue.name, "--queue", queue.name, "--exec", "exit 65").stderr)
+        self.assertIn(
+            "discarded", self.node.attempt("consume", queue.name, "--queue", queue.name, "--exec", "exit 65").stderr
+        )
         self.node.nodes[0].stop()
         self.node.start_all()
         wait_until(lambda: queue.metric("cairn_queue_outcomes_total", "discarded") == 2, "the count is stored")
@@ -129,7 +142,9 @@ class OperatorTest(QueueTest):
         for form in (due * 1000 + 0.25, time.strftime("%FT%TZ", time.gmtime(due)), "tomorrow", "1h"):
             self.node.run("produce", queue.name, "-H", f"cairn-deliver-at={form}", stdin=f"{form}\n")
         self.assertEqual((self.drain(queue), queue.total("delayed")), (["tomorrow", "1h"], 2))
-        self.node.run_until_ok("queue", "describe", queue.name, saying="2 jobs with an unreadable cairn-deliver-at .* formats/0 offset 3")
+        self.node.run_until_ok(
+            "queue", "describe", queue.name, saying="2 jobs with an unreadable cairn-deliver-at .* formats/0 offset 3"
+        )
 
     def test_the_metrics_of_an_idle_queue_consume_no_record(self):
         cluster = Cairn(self.lab, "idle", 3)
@@ -139,11 +154,15 @@ class OperatorTest(QueueTest):
         for partition in "012":
             cluster.run("produce", "idle", "--partition", partition, stdin="job\n")
         queue = Queue(cluster, "idle")
-        wait_until(lambda: queue.metric("cairn_queue_oldest_seconds", node=queue.coordinator()), "the oldest jobs were read")
+        wait_until(
+            lambda: queue.metric("cairn_queue_oldest_seconds", node=queue.coordinator()), "the oldest jobs were read"
+        )
 
         def consumed():
             pages = "".join(get(port, "/metrics") for port in cluster.ports)
-            return sum(map(float, re.findall(r'^cairn_partition_consumed_records_total.*"idle".* (\S+)$', pages, re.MULTILINE)))
+            return sum(
+                map(float, re.findall(r'^cairn_partition_consumed_records_total.*"idle".* (\S+)$', pages, re.MULTILINE))
+            )
 
         # The metrics may be cached. When they show this record, they also show the earlier reads.
         cluster.run("consume", "idle", "--partition", "0")
@@ -156,9 +175,17 @@ class OperatorTest(QueueTest):
         queue.acknowledge([jobs.pop(7)], "REJECT", error="no such user " + "é" * 999)
         queue.acknowledge(jobs, "REJECT")
         self.await_total(queue, "dead_lettered", 2500)
-        self.assertEqual([job["offset"] for job in self.redrive(queue, "--reason", "such user", "--since", "1h", "--dry-run")["jobs"]], [7])
-        self.assertIn("other readers see them again", self.node.attempt("queue", "redrive", queue.name, "--offset", "7").stderr)
-        again, = queue.take(1)
+        self.assertEqual(
+            [
+                job["offset"]
+                for job in self.redrive(queue, "--reason", "such user", "--since", "1h", "--dry-run")["jobs"]
+            ],
+            [7],
+        )
+        self.assertIn(
+            "other readers see them again", self.node.attempt("queue", "redrive", queue.name, "--offset", "7").stderr
+        )
+        (again,) = queue.take(1)
         self.assertEqual((value_of(again), again["headers"]), ("7", []))
         queue.acknowledge([again])
         self.assertEqual([self.redrive(queue, *flags)["redriven"] for flags in (("-n", "10"), (), ())], [10, 2489, 0])
@@ -168,7 +195,9 @@ class OperatorTest(QueueTest):
         queue, other = self.declare("forged"), self.declare("bystander")
         producer = queue.producer()
         claims = {"topic": other.name, "partition": "0", "offset": "0", "group": queue.name}
-        producer.produce("forged-dead-letters", "x", headers={f"__dlq.errors.{name}": value for name, value in claims.items()})
+        producer.produce(
+            "forged-dead-letters", "x", headers={f"__dlq.errors.{name}": value for name, value in claims.items()}
+        )
         producer.flush(LIMIT_S)
         self.assertEqual((self.redrive(queue)["skipped"], other.total("lag")), (1, 0))
 
@@ -179,10 +208,21 @@ class OperatorTest(QueueTest):
         teams.bulk.run("topic", "create", "bulk-letters", "--config", "errors.deadletterqueue.group.enable=true")
         teams.bulk.fails("queue", "set", queue.name, "--dead-letters", "bulk-letters", saying="topic.*shop-jobs")
         queue.set("--config", "errors.deadletterqueue.copy.record.enable=false")
-        admin = AdminClient({"bootstrap.servers": teams.admin.address, "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
-                             "sasl.username": "bulk", "sasl.password": password_of("bulk")})
-        copies = ConfigEntry("errors.deadletterqueue.copy.record.enable", "true", incremental_operation=AlterConfigOpType.SET)
-        altered, = admin.incremental_alter_configs([ConfigResource("group", queue.name, incremental_configs=[copies])]).values()
+        admin = AdminClient(
+            {
+                "bootstrap.servers": teams.admin.address,
+                "security.protocol": "SASL_PLAINTEXT",
+                "sasl.mechanism": "PLAIN",
+                "sasl.username": "bulk",
+                "sasl.password": password_of("bulk"),
+            }
+        )
+        copies = ConfigEntry(
+            "errors.deadletterqueue.copy.record.enable", "true", incremental_operation=AlterConfigOpType.SET
+        )
+        (altered,) = admin.incremental_alter_configs(
+            [ConfigResource("group", queue.name, incremental_configs=[copies])]
+        ).values()
         self.assertRaisesRegex(KafkaException, "TOPIC_AUTHORIZATION_FAILED", altered.result, LIMIT_S)
         teams.bulk.fails("queue", "purge", queue.name, saying="topic.*shop-jobs")
         teams.bulk.run("queue", "set", queue.name, "--lock", "1m")
@@ -251,8 +291,16 @@ class OperatorTest(QueueTest):
 class WorkerTest(QueueTest):
     def worker(self, queue, script, *flags):
         """Returns once a job has printed a line. Its stdout ends when all its processes have ended."""
-        worker = self.enterContext(subprocess.Popen(queue.cluster.command("consume", queue.name, "--queue", queue.name, "-f", "--exec", script, *flags),
-                                                    stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True, cwd=self.lab.directory))
+        worker = self.enterContext(
+            subprocess.Popen(
+                queue.cluster.command("consume", queue.name, "--queue", queue.name, "-f", "--exec", script, *flags),
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                text=True,
+                start_new_session=True,
+                cwd=self.lab.directory,
+            )
+        )
         self.addCleanup(worker.kill)
         self.assertTrue(worker.stdout.readline())
         return worker
@@ -296,7 +344,10 @@ class WorkerTest(QueueTest):
 
     def test_a_worker_says_when_it_creates_a_queue(self):
         declared = self.declare("existing")
-        said = [self.node.attempt("consume", declared.name, "--queue", name).stderr for name in ("mistyped", "mistyped", declared.name)]
+        said = [
+            self.node.attempt("consume", declared.name, "--queue", name).stderr
+            for name in ("mistyped", "mistyped", declared.name)
+        ]
         self.assertRegex(said[0], "created the queue mistyped, which discards failed jobs")
         self.assertEqual(said[1:], ["", ""])
 
@@ -306,11 +357,24 @@ class WorkerTest(QueueTest):
         cluster.await_settled()
         queue.send(1)
         cluster.nodes[2].stop()
-        command = Teams.at(cluster, cluster.ports[2]).command("consume", queue.name, "--queue", queue.name, "-f", "-n", "1", "--timeout", "10",
-                                                              "--exec", "cat; until [ -e finish ]; do sleep 0.05; done")
+        command = Teams.at(cluster, cluster.ports[2]).command(
+            "consume",
+            queue.name,
+            "--queue",
+            queue.name,
+            "-f",
+            "-n",
+            "1",
+            "--timeout",
+            "10",
+            "--exec",
+            "cat; until [ -e finish ]; do sleep 0.05; done",
+        )
         # The worker's first connection fails.
         with socket.create_server(("127.0.0.1", cluster.ports[2])) as port:
-            worker = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, text=True, cwd=self.lab.directory))
+            worker = self.enterContext(
+                subprocess.Popen(command, stdout=subprocess.PIPE, text=True, cwd=self.lab.directory)
+            )
             self.addCleanup(worker.kill)
             port.accept()[0].close()
         cluster.start_all()
@@ -323,7 +387,19 @@ class WorkerTest(QueueTest):
     def test_the_time_limit_is_the_reason_in_the_dead_letter(self):
         queue = self.declare("slow", "--deliveries", "2")
         queue.send(1)
-        self.node.run("consume", queue.name, "--queue", queue.name, "-f", "-n", "2", "--exec", "sleep 999", "--time-limit", "100ms")
+        self.node.run(
+            "consume",
+            queue.name,
+            "--queue",
+            queue.name,
+            "-f",
+            "-n",
+            "2",
+            "--exec",
+            "sleep 999",
+            "--time-limit",
+            "100ms",
+        )
         self.await_total(queue, "dead_lettered", 1)
         self.assertIn("delivery limit: exceeded the time limit", json.dumps(self.redrive(queue, "--dry-run")))
 
@@ -341,7 +417,11 @@ class WorkerTest(QueueTest):
     def test_a_busy_kafka_worker_holds_up_no_partition(self):
         queue = self.declare("shared", "--lock", "1h", "--config", "share.heartbeat.interval.ms=200")
         self.node.run("topic", "alter", queue.name, "--partitions", "2")
-        settings = kafka_settings(self.node.address, "consumer") | {"group.id": queue.name, "share.acknowledgement.mode": "explicit", "log_level": 0}
+        settings = kafka_settings(self.node.address, "consumer") | {
+            "group.id": queue.name,
+            "share.acknowledgement.mode": "explicit",
+            "log_level": 0,
+        }
         busy, free = (self.enterContext(closing(ShareConsumer(settings))) for _ in range(2))
         queue.send("slow")
         busy.subscribe([queue.name])
@@ -349,7 +429,7 @@ class WorkerTest(QueueTest):
         free.subscribe([queue.name])
         for partition in "01":
             self.node.run("produce", queue.name, "--partition", partition, stdin="quick\n")
-            job, = wait_until(lambda: list(free.poll(0.2)), f"the other worker serves partition {partition}")
+            (job,) = wait_until(lambda: list(free.poll(0.2)), f"the other worker serves partition {partition}")
             free.acknowledge(job, AcknowledgeType.ACCEPT)
 
 

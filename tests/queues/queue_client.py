@@ -1,4 +1,5 @@
 """A queue as its users see it: over plain HTTP, in `cairn group` and in the metrics."""
+
 import base64
 import re
 from typing import Any
@@ -30,8 +31,11 @@ class Queue:
         self.cluster, self.name = cluster, name
 
     def producer(self, **settings: object) -> Producer:
-        producer = Producer(kafka_settings(self.cluster.address, "producer") | {"log_level": 0, "retry.backoff.ms": 20}
-                            | {name.replace("_", "."): value for name, value in settings.items()})
+        producer = Producer(
+            kafka_settings(self.cluster.address, "producer")
+            | {"log_level": 0, "retry.backoff.ms": 20}
+            | {name.replace("_", "."): value for name, value in settings.items()}
+        )
         producer.list_topics(self.name, LIMIT_S)
         return producer
 
@@ -57,7 +61,11 @@ class Queue:
 
     def acknowledge(self, jobs: list[Job], action: str = "ACCEPT", worker: str = "w", **more: object) -> list[str]:
         """Returns the reasons of those that were refused."""
-        request = {"group": self.name, "worker": worker, "acknowledgements": [acknowledgement(job, action, **more) for job in jobs]}
+        request = {
+            "group": self.name,
+            "worker": worker,
+            "acknowledgements": [acknowledgement(job, action, **more) for job in jobs],
+        }
         return [one["reason"] for one in self.cluster.call_until_ok("cairn.v1.Queues/Acknowledge", request)["refused"]]
 
     def describe(self) -> Any:
@@ -67,7 +75,11 @@ class Queue:
         return sum(row[field] for row in self.describe()["partitions"])
 
     def metric(self, name: str, labels: str = "", node: int = 0) -> float | None:
-        found = re.search(rf'^{name}{{group="{self.name}"[^}}]*{labels}[^}}]*}} (\S+)', get(self.cluster.ports[node], "/metrics"), re.MULTILINE)
+        found = re.search(
+            rf'^{name}{{group="{self.name}"[^}}]*{labels}[^}}]*}} (\S+)',
+            get(self.cluster.ports[node], "/metrics"),
+            re.MULTILINE,
+        )
         return float(found[1]) if found else None
 
     def coordinator(self) -> int:
@@ -75,7 +87,11 @@ class Queue:
         found: list[int] = []
 
         def is_known() -> bool:
-            found[:] = [node for node in range(len(self.cluster.ports)) if self.metric("cairn_group_members", node=node) is not None]
+            found[:] = [
+                node
+                for node in range(len(self.cluster.ports))
+                if self.metric("cairn_group_members", node=node) is not None
+            ]
             return len(found) == 1
 
         wait_until(is_known, "one node coordinates the queue")

@@ -1,9 +1,12 @@
 """worker.py ADDRESS NAME: a librdkafka worker, as clients_test.py describes it."""
+
 import sys
 
 from confluent_kafka import AcknowledgeType, ShareConsumer
 
-consumer = ShareConsumer({"bootstrap.servers": sys.argv[1], "group.id": sys.argv[2], "share.acknowledgement.mode": "explicit"})
+consumer = ShareConsumer(
+    {"bootstrap.servers": sys.argv[1], "group.id": sys.argv[2], "share.acknowledgement.mode": "explicit"}
+)
 consumer.subscribe([sys.argv[2]])
 while True:
     finishing = []

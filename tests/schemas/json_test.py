@@ -1,4 +1,5 @@
 """The validator of the package jsonschema looks for counterexamples to cairn's verdicts. SEEDS=FIRST-LAST selects other schemas."""
+
 import copy
 import json
 import os
@@ -14,32 +15,78 @@ SEEDS = range(*map(int, os.environ.get("SEEDS", "0-120").split("-")))
 DRAFTS = ["http://json-schema.org/draft-07/schema#", "https://json-schema.org/draft/2020-12/schema"]
 SCALARS = [None, True, -1, 0, 1, 1.5, 2, 6, "", "a", "b", "äb"]
 PARTS = [*SCALARS, {}, [], [1], {"a": 1}, {"b": "a"}]
-VALUES = PARTS + [shape for one in PARTS for shape in ([one], [1, one], {"a": one}, {"b": one}, {"c": one}, {"a": 1, "b": one}, {"a": one, "b": "a"})]
+VALUES = PARTS + [
+    shape
+    for one in PARTS
+    for shape in ([one], [1, one], {"a": one}, {"b": one}, {"c": one}, {"a": 1, "b": one}, {"a": one, "b": "a"})
+]
 
 
 def random_schema(chance, depth=2, refers=True):
     """Without `default`, which by design excuses a new required property."""
+
     def inner():
         return random_schema(chance, depth - 1, refers) if depth and chance.random() < 0.85 else chance.random() < 0.6
 
     keywords = {
         "type": lambda: chance.sample(["integer", "number", "string", "object", "array", "null"], chance.randint(1, 2)),
-        "enum": lambda: chance.sample(PARTS, 2), "const": lambda: chance.choice(SCALARS), "multipleOf": lambda: chance.choice([0.5, 2, 3]),
-        "pattern": lambda: chance.choice(["^a", "b"]), "uniqueItems": lambda: True, "required": lambda: chance.sample("ab", chance.randint(1, 2)),
-        "patternProperties": lambda: {chance.choice(["a", ".", "[bc]"]): inner()}, "dependentRequired": lambda: {"a": ["b"]}}
-    keywords |= dict.fromkeys(["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "minLength", "maxLength", "minItems", "maxItems",
-                               "minProperties", "maxProperties", "maxContains"], lambda: chance.randint(0, 2))
-    keywords |= dict.fromkeys(["not", "if", "then", "else", "items", "contains", "additionalProperties", "propertyNames", "unevaluatedProperties",
-                               "unevaluatedItems"], inner)
-    keywords |= dict.fromkeys(["anyOf", "allOf", "oneOf", "prefixItems"], lambda: [inner() for _ in range(chance.randint(1, 3))])
-    keywords |= dict.fromkeys(["properties", "dependencies", "dependentSchemas"], lambda: {chance.choice("ab"): inner() for _ in range(2)})
+        "enum": lambda: chance.sample(PARTS, 2),
+        "const": lambda: chance.choice(SCALARS),
+        "multipleOf": lambda: chance.choice([0.5, 2, 3]),
+        "pattern": lambda: chance.choice(["^a", "b"]),
+        "uniqueItems": lambda: True,
+        "required": lambda: chance.sample("ab", chance.randint(1, 2)),
+        "patternProperties": lambda: {chance.choice(["a", ".", "[bc]"]): inner()},
+        "dependentRequired": lambda: {"a": ["b"]},
+    }
+    keywords |= dict.fromkeys(
+        [
+            "minimum",
+            "maximum",
+            "exclusiveMinimum",
+            "exclusiveMaximum",
+            "minLength",
+            "maxLength",
+            "minItems",
+            "maxItems",
+            "minProperties",
+            "maxProperties",
+            "maxContains",
+        ],
+        lambda: chance.randint(0, 2),
+    )
+    keywords |= dict.fromkeys(
+        [
+            "not",
+            "if",
+            "then",
+            "else",
+            "items",
+            "contains",
+            "additionalProperties",
+            "propertyNames",
+            "unevaluatedProperties",
+            "unevaluatedItems",
+        ],
+        inner,
+    )
+    keywords |= dict.fromkeys(
+        ["anyOf", "allOf", "oneOf", "prefixItems"], lambda: [inner() for _ in range(chance.randint(1, 3))]
+    )
+    keywords |= dict.fromkeys(
+        ["properties", "dependencies", "dependentSchemas"], lambda: {chance.choice("ab"): inner() for _ in range(2)}
+    )
     keywords |= {"$ref": lambda: "#/definitions/shared"} if refers else {}
     common = ["type", "type", "required", "properties", "const"] + (["oneOf", "oneOf", "anyOf"] if depth else [])
     return {name: keywords[name]() for name in chance.sample(sorted(keywords) + common * 4, chance.randint(1, 3))}
 
 
 def document(chance):
-    return {"$schema": chance.choice(DRAFTS), "definitions": {"shared": random_schema(chance, 1, refers=False)}, **random_schema(chance)}
+    return {
+        "$schema": chance.choice(DRAFTS),
+        "definitions": {"shared": random_schema(chance, 1, refers=False)},
+        **random_schema(chance),
+    }
 
 
 def subschemas(schema):
@@ -94,7 +141,9 @@ class JsonTest(LabCase):
         compatible = 0
         for path, chance, old, valid in self.registered():
             for new in [changed(chance, old) for _ in range(12)]:
-                if succeed(self.port, "POST", f"/compatibility{path}", {"schema": json.dumps(new), "schemaType": "JSON"})["is_compatible"]:
+                if succeed(
+                    self.port, "POST", f"/compatibility{path}", {"schema": json.dumps(new), "schemaType": "JSON"}
+                )["is_compatible"]:
                     compatible += 1
                     self.assertEqual(valid - valid_values(new), set(), f"{path}\n{json.dumps(old)}\n{json.dumps(new)}")
         print(f"{compatible} of {12 * len(SEEDS)} changes are compatible")
@@ -104,7 +153,11 @@ class JsonTest(LabCase):
         for path, chance, schema, valid in self.registered():
             for status, values in ((200, valid), (400, set(map(json.dumps, VALUES)) - valid)):
                 for value in chance.sample(sorted(values), min(len(values), 5)):
-                    self.assertEqual(ask(self.port, "POST", f"{path}/encode", {"json": value})[0], status, f"{path}\n{json.dumps(schema)}\n{value}")
+                    self.assertEqual(
+                        ask(self.port, "POST", f"{path}/encode", {"json": value})[0],
+                        status,
+                        f"{path}\n{json.dumps(schema)}\n{value}",
+                    )
 
 
 unittest.main()

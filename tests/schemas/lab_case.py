@@ -1,4 +1,5 @@
 """The base of this directory's tests. See ./run."""
+
 import os
 import tempfile
 import unittest
@@ -15,7 +16,9 @@ class LabCase(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.lab = cls.enterClassContext(Lab(os.environ["PROGRAM"], cls.enterClassContext(tempfile.TemporaryDirectory())))
+        cls.lab = cls.enterClassContext(
+            Lab(os.environ["PROGRAM"], cls.enterClassContext(tempfile.TemporaryDirectory()))
+        )
 
 
 def send(address, topic, value, settings=None, **record):

@@ -1,4 +1,5 @@
 """An ID names one schema across backups, the archive, the mirror and an import."""
+
 import json
 import shutil
 import unittest
@@ -27,8 +28,13 @@ def registry_of(site, path=""):
     settings = registry_settings(site.address, "operator")
     if "secured" not in site.conditions:
         return [settings["url"] + path]
-    return [settings["url"] + path, "--schema-registry-ca-file", settings["ssl.ca.location"],
-            "--schema-registry-credentials-file", site.lab.write("credentials", settings["basic.auth.user.info"])]
+    return [
+        settings["url"] + path,
+        "--schema-registry-ca-file",
+        settings["ssl.ca.location"],
+        "--schema-registry-credentials-file",
+        site.lab.write("credentials", settings["basic.auth.user.info"]),
+    ]
 
 
 class SitesTest(LabCase):
@@ -58,7 +64,13 @@ class SitesTest(LabCase):
 
         other = Cairn(self.lab, "other")
         register(other.ports[0], "other", avro("other"))
-        other.fails("restore", "--from", backup, "--copy", saying="'orders' lacks its schemas: orders-value version 1: the ID 1 names another schema")
+        other.fails(
+            "restore",
+            "--from",
+            backup,
+            "--copy",
+            saying="'orders' lacks its schemas: orders-value version 1: the ID 1 names another schema",
+        )
         self.assertEqual(other.ends("orders"), [])
         other.run("restore", "--from", backup, "--copy", "--topic", "orders", "--without-schemas")
 
@@ -66,7 +78,9 @@ class SitesTest(LabCase):
         lost, new, backup = self.site("whole"), Cairn(self.lab, "stepwise"), str(self.lab.directory / "whole")
         register(lost.ports[0], "users-value", avro("users"))
         lost.run("backup", backup)
-        self.assertIn("restored 1 schema version\n", new.run("restore", "--from", backup, "--copy", "--topic", "orders"))
+        self.assertIn(
+            "restored 1 schema version\n", new.run("restore", "--from", backup, "--copy", "--topic", "orders")
+        )
         self.assertEqual(new.run("consume", "orders", "--decode"), 'old\n{"n":21}\n')
         evolve(lost, "only in a later run")
         lost.run("backup", backup, "orders")
@@ -78,14 +92,34 @@ class SitesTest(LabCase):
         east, west, backup = Teams(self.lab, "shop-east"), Teams(self.lab, "shop-west"), self.lab.directory / "team"
         east.shop.run("topic", "create", "shop-orders")
         east.admin.run("schema", "register", "shared", "-", stdin=avro("shared"))
-        east.admin.run("schema", "register", "shop-orders-value", "-", "--type", "avro", "--reference", "Order=shared:1", stdin='["Order"]')
+        east.admin.run(
+            "schema",
+            "register",
+            "shop-orders-value",
+            "-",
+            "--type",
+            "avro",
+            "--reference",
+            "Order=shared:1",
+            stdin='["Order"]',
+        )
         east.shop.run("produce", "shop-orders", "--encode", stdin='{"n":7}\n')
         for _ in range(2):
             east.shop.run("backup", str(backup), "shop-orders", "--verify-all")
         (saved,) = backup.glob("*/schemas/*")
         restore = ("restore", "--from", str(backup), "--copy", "--topic", "shop-orders", "--as")
-        mirror = ("mirror", "run", "--once", "shop-orders", "--from", east.admin.address, "--from-user", "shop",
-                  "--from-password-file", self.lab.write("shop-login", password_of("shop")))
+        mirror = (
+            "mirror",
+            "run",
+            "--once",
+            "shop-orders",
+            "--from",
+            east.admin.address,
+            "--from-user",
+            "shop",
+            "--from-password-file",
+            self.lab.write("shop-login", password_of("shop")),
+        )
         west.manage("acl", "allow", "shop", "describe", "--cluster")
         west.shop.fails(*restore, "shop-a", saying="is missing here, and cannot be imported")
         self.assertIn("shop-orders: is copied without schema", west.shop.attempt(*mirror).stderr)
@@ -107,10 +141,14 @@ class SitesTest(LabCase):
         wait_until(lambda: everything(standby) == everything(source), "the new version is copied")
         mirror.stop()
         register(source.ports[0], "users-value", avro("users"))
-        self.assertIn("_schemas: is merged", standby.attempt("mirror", "run", "--once", "--from", source.address).stderr)
+        self.assertIn(
+            "_schemas: is merged", standby.attempt("mirror", "run", "--once", "--from", source.address).stderr
+        )
         standby.run("mirror", "verify", "*", "--data-only")
         register(source.ports[0], "orders-value", avro("last"))
-        standby.fails("mirror", "verify", "orders", saying="orders: schema orders-value version 3: the ID 4 is missing here")
+        standby.fails(
+            "mirror", "verify", "orders", saying="orders: schema orders-value version 3: the ID 4 is missing here"
+        )
         standby.run("mirror", "promote", "*", "--quiet-ms", "100")
         self.assertEqual(everything(standby), everything(source))
         self.assertGreater(evolve(standby, "new"), GAP + 4)
@@ -121,7 +159,15 @@ class SitesTest(LabCase):
         source.run("produce", "plain", stdin="text\n")
         register(taken.ports[0], "weather-value", avro("weather"))
         for words in (("run", "--dry-run"), ("run", "--once"), ("promote",)):
-            taken.fails("mirror", *words, "orders", "plain", "--from", source.address, saying="orders: .*the ID 1 names another schema here")
+            taken.fails(
+                "mirror",
+                *words,
+                "orders",
+                "plain",
+                "--from",
+                source.address,
+                saying="orders: .*the ID 1 names another schema here",
+            )
         self.assertEqual((taken.ends("orders"), taken.ends("plain")), ([0], [1]))
 
     def test_verify_names_what_a_takeover_would_not_support(self):
@@ -130,7 +176,12 @@ class SitesTest(LabCase):
 
         def store(subject, schema):
             key = {"keytype": "SCHEMA", "subject": subject, "version": 1, "magic": 1}
-            old.run("produce", "_schemas", "--jsonl", stdin=json.dumps({"key": json.dumps(key), "value": schema and json.dumps({"id": 5, "schema": schema})}))
+            old.run(
+                "produce",
+                "_schemas",
+                "--jsonl",
+                stdin=json.dumps({"key": json.dumps(key), "value": schema and json.dumps({"id": 5, "schema": schema})}),
+            )
             new.run("mirror", "run", "--once", "--from", old.address)
 
         for subject in ("a", ":.test:a", "twin"):
@@ -167,7 +218,9 @@ class SitesTest(LabCase):
         west.run("mirror", "promote", "*", "--force", "--yes")
         self.assertEqual(evolve(west, "west"), GAP + 2)
 
-        east.fails("mirror", "run", "--once", "--adopt", "--from", west.address, saying="_schemas: stopped: cannot adopt")
+        east.fails(
+            "mirror", "run", "--once", "--adopt", "--from", west.address, saying="_schemas: stopped: cannot adopt"
+        )
         west.fails("schema", "import", *registry_of(east), saying="NOT IMPORTED  orders-value version 2")
         west.run("schema", "import", *registry_of(east), "--conflict-suffix", ".east")
         east.run("topic", "alter", "_schemas", "--config", "cairn.schema.registry=false")
@@ -186,7 +239,9 @@ class SitesTest(LabCase):
 
     def test_an_import_keeps_references_deletions_and_levels(self):
         old, new = self.site("old"), Cairn(self.lab, "new")
-        register(old.ports[0], "a%2Fb", '["Order"]', references=[{"name": "Order", "subject": "orders-value", "version": 1}])
+        register(
+            old.ports[0], "a%2Fb", '["Order"]', references=[{"name": "Order", "subject": "orders-value", "version": 1}]
+        )
         evolve(old, "deleted")
         old.run("schema", "delete", "orders-value", "2", "--yes")
         old.run("schema", "compatibility", "a/b", "--set", "NONE")

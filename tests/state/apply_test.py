@@ -1,4 +1,5 @@
 """tests/state/apply_test.py CAIRN [TEST...] — `cairn export` and `cairn apply`."""
+
 import unittest
 
 from harness import Cairn
@@ -10,8 +11,19 @@ class ApplyTest(SitesTest):
         east, west = self.secure("east"), self.secure("west")
         delete_topics(west)
         self.add_shop(east)
-        east.run("topic", "create", "table", "-p", "3", "--cleanup-policy", "compact", "--max-record-bytes", "16MiB",
-                 "-c", "delete.retention.ms=5000")
+        east.run(
+            "topic",
+            "create",
+            "table",
+            "-p",
+            "3",
+            "--cleanup-policy",
+            "compact",
+            "--max-record-bytes",
+            "16MiB",
+            "-c",
+            "delete.retention.ms=5000",
+        )
         fill(west, "shop-orders")
         document, before = east.run("export", "--password-verifiers"), west.run("export")
         self.assertIn("+ topic table: partitions 3", apply(west, document, "--dry-run"))
@@ -19,8 +31,12 @@ class ApplyTest(SitesTest):
         apply(west, document)
         self.assertEqual(west.run("export", "--password-verifiers"), document)
         self.assertEqual(apply(west, document, "--delete", "--delete-topics"), "no changes\n")
-        self.assertEqual(self.as_user(west, "shop").run("consume", "shop-orders", "--group", "shop-billing"), "record\n" * 4)
-        self.assertEqual(west.json("topic", "describe", "table")["settings"], east.json("topic", "describe", "table")["settings"])
+        self.assertEqual(
+            self.as_user(west, "shop").run("consume", "shop-orders", "--group", "shop-billing"), "record\n" * 4
+        )
+        self.assertEqual(
+            west.json("topic", "describe", "table")["settings"], east.json("topic", "describe", "table")["settings"]
+        )
 
     def test_only_a_super_user_who_asks_gets_verifiers(self):
         east = self.secure("east")
@@ -38,7 +54,12 @@ class ApplyTest(SitesTest):
         self.assertNotIn("acls", done.stdout)
         self.assertIn("partitions 1 -> 2", apply(shop, done.stdout.replace("partitions: 1", "partitions: 2")))
         shop.fails("apply", "-", stdin="acls: []", saying="cannot compare")
-        shop.fails("apply", "-", stdin="groups: {other: {consumer.session.timeout.ms: 9000}}", saying="NOT APPLIED  group other")
+        shop.fails(
+            "apply",
+            "-",
+            stdin="groups: {other: {consumer.session.timeout.ms: 9000}}",
+            saying="NOT APPLIED  group other",
+        )
 
     def test_deletes_only_when_asked(self):
         east = self.secure("east")
@@ -53,8 +74,14 @@ class ApplyTest(SitesTest):
 
     def test_one_run_reaches_any_combination_of_size_limits(self):
         east = Cairn(self.lab, "east")
-        choices = ["", "max.message.bytes: 2000", "max_record_bytes: 2000", "max.message.bytes: 3000",
-                   "max.message.bytes: 2000, max_record_bytes: 2000", "max.message.bytes: 3000, max_record_bytes: 2000"]
+        choices = [
+            "",
+            "max.message.bytes: 2000",
+            "max_record_bytes: 2000",
+            "max.message.bytes: 3000",
+            "max.message.bytes: 2000, max_record_bytes: 2000",
+            "max.message.bytes: 3000, max_record_bytes: 2000",
+        ]
         pairs = [(first, second) for first in choices for second in choices]
         for step in (0, 1):
             text = "topics:\n" + "".join(f"  t{i}: {{configs: {{{pair[step]}}}}}\n" for i, pair in enumerate(pairs))
@@ -65,17 +92,26 @@ class ApplyTest(SitesTest):
         east = Cairn(self.lab, "east")
         apply(east, "topics: {wide: {partitions: 2}}")
         before = east.run("export")
-        for entry in ("b: {configs: {retention.ms: soon}}", "wide: {partitions: 1}", "b: {replication_factor: 3}", "b: [",
-                      "b: {configs: {cleanup.policy: compact, local.retention.ms: 5}}"):
-            east.fails("apply", self.lab.write("bad.yaml", f"topics:\n  a: {{}}\n  {entry}\n"), saying="bad.yaml: line 3: ")
+        for entry in (
+            "b: {configs: {retention.ms: soon}}",
+            "wide: {partitions: 1}",
+            "b: {replication_factor: 3}",
+            "b: [",
+            "b: {configs: {cleanup.policy: compact, local.retention.ms: 5}}",
+        ):
+            east.fails(
+                "apply", self.lab.write("bad.yaml", f"topics:\n  a: {{}}\n  {entry}\n"), saying="bad.yaml: line 3: "
+            )
         east.fails("apply", "/dev/zero", saying="limit of 32 MiB")
         self.assertEqual(east.run("export"), before)
 
     def test_reads_a_file_that_was_saved_on_windows(self):
         path = self.lab.directory / "windows.yaml"
         path.write_bytes("quotas:\r\n- user: müller\r\n  connections: 3\r\n".encode("utf-16"))
-        self.assertEqual(Cairn(self.lab, "east").json("apply", str(path))["changes"],
-                         [{"action": "create", "subject": "quota of user müller", "details": ["connections 3"]}])
+        self.assertEqual(
+            Cairn(self.lab, "east").json("apply", str(path))["changes"],
+            [{"action": "create", "subject": "quota of user müller", "details": ["connections 3"]}],
+        )
 
     def test_an_old_export_rewinds_a_group_only_when_asked(self):
         east = Cairn(self.lab, "east")
@@ -108,11 +144,19 @@ class ApplyTest(SitesTest):
         self.assertIn("+ quota of topics bulk-*: partitions 2", apply(east, document))
         self.assertEqual(apply(east, document), "no changes\n")
         east.fails("topic", "create", "bulk-logs", "--partitions", "5", saying="quota")
-        east.fails("apply", "-", stdin="quotas: [{topic_prefix: 'a*', partitions: 2}, {topic_prefix: a, partitions: 3}]", saying="line 1.*twice")
+        east.fails(
+            "apply",
+            "-",
+            stdin="quotas: [{topic_prefix: 'a*', partitions: 2}, {topic_prefix: a, partitions: 3}]",
+            saying="line 1.*twice",
+        )
 
     def test_literal_stars_are_reported_kept_and_removable(self):
         east = self.secure("east")
-        rules = "".join(f"- {{principal: 'User:a', allow: read, resource: group, {name}}}\n" for name in ("name: 'a-*'", "prefix: 'b-*'", "prefix: a-"))
+        rules = "".join(
+            f"- {{principal: 'User:a', allow: read, resource: group, {name}}}\n"
+            for name in ("name: 'a-*'", "prefix: 'b-*'", "prefix: a-")
+        )
         done = east.attempt("apply", "-", stdin=f"quotas: [{{topic_prefix: 'a-**', partitions: 2}}]\nacls:\n{rules}")
         self.assertEqual(done.stderr.count("is not a wildcard"), 3, done.stderr)
         self.assertIn('group "a-*" (literal)', east.run("acl", "list"))

@@ -1,4 +1,5 @@
 """tests/state/failback_test.py CAIRN [TEST...] — the stored scope of a mirror, its permissions, and how a standby looks."""
+
 import json
 import subprocess
 import unittest
@@ -23,7 +24,11 @@ class ScopeTest(SitesTest):
 
     def source(self, site):
         name = f"{site.name}-{site.login[1]}"
-        subprocess.run([self.lab.cairn, "profile", "set", name, "--addr", site.address, *site.login], env=self.lab.environment, check=True)
+        subprocess.run(
+            [self.lab.cairn, "profile", "set", name, "--addr", site.address, *site.login],
+            env=self.lab.environment,
+            check=True,
+        )
         return ("--from-profile", name)
 
     def fail_over(self, *scope):
@@ -67,7 +72,9 @@ class ScopeTest(SitesTest):
     def test_an_active_site_keeps_its_rules_when_it_adopts_one_topic(self):
         fill(self.east, "trial")
         self.fail_over(*ALL_ACCESS)
-        self.assertIn("shop-orders is writable here", self.east.attempt(*ONCE, "--adopt", "trial", *self.from_west).stderr)
+        self.assertIn(
+            "shop-orders is writable here", self.east.attempt(*ONCE, "--adopt", "trial", *self.from_west).stderr
+        )
         self.assertIn("leaver", self.east.run("user", "list"))
 
     def test_later_commands_use_the_scope_until_it_is_replaced(self):
@@ -119,7 +126,9 @@ class ScopeTest(SitesTest):
 
     def test_the_login_of_a_profile_goes_only_to_its_address(self):
         self.assertIn("leaver", self.west.run("export", *self.from_east))
-        self.assertIn("cannot be combined", self.west.attempt(*ONCE, *self.from_east, "--from", self.west.address).stderr)
+        self.assertIn(
+            "cannot be combined", self.west.attempt(*ONCE, *self.from_east, "--from", self.west.address).stderr
+        )
         self.west.fails(*ONCE, "--from-profile", "north", saying="the profiles are east-admin")
 
 

@@ -1,4 +1,5 @@
 """tests/state/kafka_test.py CAIRN JARS_DIRECTORY — the state of an Apache Kafka cluster, which Kafka's own tools set up."""
+
 import subprocess
 import sys
 import unittest
@@ -35,20 +36,30 @@ offsets:
 
 class KafkaTest(SitesTest):
     def test_the_state_of_kafka_reaches_cairn(self):
-        kafka = Kafka(self.lab, JARS, settings=("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-                                                "super.users=User:ANONYMOUS"))
+        kafka = Kafka(
+            self.lab,
+            JARS,
+            settings=(
+                "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                "super.users=User:ANONYMOUS",
+            ),
+        )
         tools, configs = "org.apache.kafka.tools", "org.apache.kafka.tools.ConfigCommand --alter --add-config"
         for command in (
             f"{tools}.TopicCommand --create --topic orders --partitions 2 --config retention.ms=86400000 --config min.insync.replicas=3",
-            (f"{tools}.AclCommand --add --allow-principal User:shop --deny-principal User:spy --deny-host 127.0.0.9 "
-             "--operation Read --topic ord --resource-pattern-type prefixed"),
+            (
+                f"{tools}.AclCommand --add --allow-principal User:shop --deny-principal User:spy --deny-host 127.0.0.9 "
+                "--operation Read --topic ord --resource-pattern-type prefixed"
+            ),
             f"{configs} SCRAM-SHA-512=[password=secret] --user shop",
             f"{configs} producer_byte_rate=1000000,request_percentage=12.5 --user-defaults --client batch",
             f"{configs} connection_creation_rate=10 --ip 127.0.0.9",
             f"{configs} consumer.session.timeout.ms=50000,share.auto.offset.reset=earliest --group billing",
             f"{tools}.consumer.group.ConsumerGroupCommand --group billing --topic orders --reset-offsets --to-earliest --execute",
         ):
-            subprocess.run(["java", "-cp", f"{JARS}/*", *command.split(), "--bootstrap-server", kafka.address], check=True)
+            subprocess.run(
+                ["java", "-cp", f"{JARS}/*", *command.split(), "--bootstrap-server", kafka.address], check=True
+            )
         cairn = Cairn(self.lab, "cairn")
         source = ("--from", kafka.address)
         done = cairn.attempt("export", *source)

@@ -1,4 +1,5 @@
 """tests/state/restore_test.py CAIRN [TEST...] — the cluster's state in backups and in the archive."""
+
 import unittest
 from datetime import UTC, datetime
 
@@ -8,8 +9,13 @@ from sites import SitesTest, commit, delete_topics, fill, offsets
 
 def begin_transaction(site, topic):
     """Returns the function that commits it."""
-    owner = {"id": "slow", **site.call_until_ok("cairn.v1.Transactions/InitProducer", {"id": "slow", "timeoutMs": 600_000})}
-    site.call_until_ok("cairn.v1.Transactions/WriteRecords", {**owner, "batches": [{"topic": topic, "records": [{"value": "eA=="}]}]})
+    owner = {
+        "id": "slow",
+        **site.call_until_ok("cairn.v1.Transactions/InitProducer", {"id": "slow", "timeoutMs": 600_000}),
+    }
+    site.call_until_ok(
+        "cairn.v1.Transactions/WriteRecords", {**owner, "batches": [{"topic": topic, "records": [{"value": "eA=="}]}]}
+    )
     return lambda: site.call_until_ok("cairn.v1.Transactions/EndTransaction", {**owner, "commit": True})
 
 
@@ -94,7 +100,9 @@ class OffsetsTest(StoreTest):
 
     def test_leaves_a_group_with_members_alone(self):
         fill(self.west, "other")
-        self.lab.start("member", self.west.command("consume", "other", "--group", "app", "--follow")).await_output("record")
+        self.lab.start("member", self.west.command("consume", "other", "--group", "app", "--follow")).await_output(
+            "record"
+        )
         self.assertIn("left out offsets of group app", self.west.run(*self.restore))
         self.assertNotIn("in", offsets(self.west, "app"))
 
@@ -134,7 +142,9 @@ class AccessTest(StoreTest):
         east, west = self.secure("east"), self.secure("west")
         self.add_shop(east)
         job = self.add_user(east, "job", "read", "--topics", "*")
-        self.assertRegex(str(job.json(*self.backup)["warnings"]), "ACLs.*users.*quotas.*settings of some.*offsets of some")
+        self.assertRegex(
+            str(job.json(*self.backup)["warnings"]), "ACLs.*users.*quotas.*settings of some.*offsets of some"
+        )
         job.fails(*self.backup, "--password-verifiers", saying="not permitted")
         west.fails(*self.restore, "--access", saying="NOT RESTORED  the ACLs")
         east.run(*self.backup)
@@ -151,7 +161,9 @@ class ArchiveTest(StoreTest):
         east.nodes[0].stop()
         west = self.secure("west", *self.archive)
         west.run("restore", "--from", str(self.store), "--access")
-        self.assertEqual(self.as_user(west, "shop").run("consume", "shop-orders", "--group", "shop-billing"), "record\n" * 4)
+        self.assertEqual(
+            self.as_user(west, "shop").run("consume", "shop-orders", "--group", "shop-billing"), "record\n" * 4
+        )
         west.run("archive", "flush")
         newest = max(self.snapshots(), key=lambda path: path.stat().st_mtime_ns).read_text()
         self.assertRegex(newest, "(?s)  shop: {}.*session.timeout.ms: 20000")

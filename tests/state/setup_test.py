@@ -1,4 +1,5 @@
 """tests/state/setup_test.py CAIRN [TEST...] — `cairn cluster init`, `cluster health`, and the renewal of certificates."""
+
 import json
 import shutil
 import socket
@@ -14,8 +15,15 @@ WAIT = ("cluster", "health", "--wait", "--timeout", str(LIMIT_S))
 
 class SetupTest(SitesTest):
     def attempt(self, *words):
-        return subprocess.run([self.lab.cairn, *words], cwd=self.lab.directory, env=self.lab.environment, text=True, check=False,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        return subprocess.run(
+            [self.lab.cairn, *words],
+            cwd=self.lab.directory,
+            env=self.lab.environment,
+            text=True,
+            check=False,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        )
 
     def cairn(self, *words, status=0):
         done = self.attempt(*words)
@@ -24,14 +32,30 @@ class SetupTest(SitesTest):
 
     def start_cluster(self):
         self.port, self.files = free_ports(6), self.lab.directory / "my: cluster"
-        self.cairn("cluster", "init", f"127.0.0.1:{self.port},", f"localhost:{self.port + 2}", f"127.0.0.1:{self.port + 4}", "--local", "--dir", f"{self.files}/")
+        self.cairn(
+            "cluster",
+            "init",
+            f"127.0.0.1:{self.port},",
+            f"localhost:{self.port + 2}",
+            f"127.0.0.1:{self.port + 4}",
+            "--local",
+            "--dir",
+            f"{self.files}/",
+        )
         self.cairn("profile", "use", "cluster")
-        self.nodes = [self.lab.start(f"node-{n}", [self.lab.cairn, "server", "--config-file", f"{self.files}/node-{n}/cairn.yaml"]) for n in (1, 2, 3)]
+        self.nodes = [
+            self.lab.start(
+                f"node-{n}", [self.lab.cairn, "server", "--config-file", f"{self.files}/node-{n}/cairn.yaml"]
+            )
+            for n in (1, 2, 3)
+        ]
         self.assertIn("healthy, 3 nodes", self.cairn(*WAIT))
 
     def served(self):
         context = ssl.create_default_context(cafile=self.files / "certs/ca.pem")
-        with context.wrap_socket(socket.create_connection(("127.0.0.1", self.port)), server_hostname="127.0.0.1") as connection:
+        with context.wrap_socket(
+            socket.create_connection(("127.0.0.1", self.port)), server_hostname="127.0.0.1"
+        ) as connection:
             return connection.getpeercert()
 
     def install(self, name):
@@ -43,9 +67,22 @@ class SetupTest(SitesTest):
         authority = f"{self.files}/certs/ca.pem"
         self.cairn("topic", "list", "--addr", f"127.0.0.1:{self.port}", "--tls-ca-file", authority, status=1)
         self.cairn("user", "set", "shop", "--new-password-file", self.login("shop")[-1])
-        self.assertIn("shop not permitted (requires describe on the cluster)", self.cairn(*WAIT, *self.login("shop"), status=1))
-        settings = ("security.protocol=SASL_SSL", f"ssl.ca.location={authority}", "sasl.mechanism=SCRAM-SHA-512", "sasl.username=shop", "sasl.password=password-of-shop")
-        self.assertIn(b"3 brokers", subprocess.check_output(["kcat", "-L", "-m", "60", "-b", f"127.0.0.1:{self.port}", *(f"-X{one}" for one in settings)]))
+        self.assertIn(
+            "shop not permitted (requires describe on the cluster)", self.cairn(*WAIT, *self.login("shop"), status=1)
+        )
+        settings = (
+            "security.protocol=SASL_SSL",
+            f"ssl.ca.location={authority}",
+            "sasl.mechanism=SCRAM-SHA-512",
+            "sasl.username=shop",
+            "sasl.password=password-of-shop",
+        )
+        self.assertIn(
+            b"3 brokers",
+            subprocess.check_output(
+                ["kcat", "-L", "-m", "60", "-b", f"127.0.0.1:{self.port}", *(f"-X{one}" for one in settings)]
+            ),
+        )
         self.assertIn("3 of 4", self.cairn("cluster", "health", "--nodes", "4", "--wait", "--timeout", "3", status=1))
         self.nodes[2].stop()
         wait_until(lambda: "(node-3)" in self.attempt("cluster", "health").stdout, "the node is reported")
@@ -60,7 +97,9 @@ class SetupTest(SitesTest):
         self.cairn("certs", "issue", "node-1", "--node", "--dir", f"{self.files}/certs/other")
         for name, cause in (("node-moved", "lacks the node's address 127.0.0.1"), ("other/node-1", "is not accepted")):
             self.install(name)
-            wait_until(lambda cause=cause: cause in self.attempt("cluster", "health").stdout, "the certificate is reported")
+            wait_until(
+                lambda cause=cause: cause in self.attempt("cluster", "health").stdout, "the certificate is reported"
+            )
             self.assertEqual(self.served(), first)
         self.cairn("certs", "renew", "node-1", "--days", "700", *certs)
         self.install("node-1")
@@ -79,7 +118,12 @@ class SetupTest(SitesTest):
         self.cairn("certs", "renew", "shop")
         self.cairn("certs", "revoke", "shop")
         for name in ("old.pem", "shop.pem"):
-            checked = subprocess.run(["openssl", "verify", "-crl_check", "-CRLfile", "ca-crl.pem", "-CAfile", "ca.pem", name], cwd=certs, capture_output=True, check=False)
+            checked = subprocess.run(
+                ["openssl", "verify", "-crl_check", "-CRLfile", "ca-crl.pem", "-CAfile", "ca.pem", name],
+                cwd=certs,
+                capture_output=True,
+                check=False,
+            )
             self.assertIn(b"certificate revoked", checked.stderr)
         self.assertIn("is revoked", self.cairn("certs", "renew", "shop", status=1))
 
@@ -109,7 +153,16 @@ class SetupTest(SitesTest):
         site = self.secure("east")
         site.run("acl", "allow", "shop", "consume,alter-configs", "--topics", "orders")
         self.assertIn("alter on cluster", site.run("acl", "allow", "shop", "cluster", "--cluster"))
-        for word, status in {"read": 0, "READ": 0, "consume": 0, "ALTER_CONFIGS": 0, "describe-configs": 0, "write": 3, "Alter": 3, "reed": 2}.items():
+        for word, status in {
+            "read": 0,
+            "READ": 0,
+            "consume": 0,
+            "ALTER_CONFIGS": 0,
+            "describe-configs": 0,
+            "write": 3,
+            "Alter": 3,
+            "reed": 2,
+        }.items():
             self.assertEqual(site.attempt("acl", "check", "shop", "orders", word).returncode, status, word)
 
 

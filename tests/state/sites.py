@@ -1,4 +1,5 @@
 """The base of the tests in this directory: each test has its own nodes. Their first argument is the cairn binary."""
+
 import copy
 import sys
 import tempfile
@@ -22,7 +23,12 @@ class SitesTest(unittest.TestCase):
 
     def secure(self, name: str, *flags: str) -> Cairn:
         login = self.login("admin")
-        return Cairn(self.lab, name, flags=("--passwords", "--acl-rules", "--admin-password-file", login[-1], *flags), login=login)
+        return Cairn(
+            self.lab,
+            name,
+            flags=("--passwords", "--acl-rules", "--admin-password-file", login[-1], *flags),
+            login=login,
+        )
 
     def as_user(self, site: Cairn, user: str) -> Cairn:
         view = copy.copy(site)
@@ -43,8 +49,11 @@ class SitesTest(unittest.TestCase):
     def add_shop(self, site: Cairn) -> None:
         """A team with a user, ACLs, quotas, a topic, and a configured group that has read 6 of its 10 records."""
         self.add_user(site, "shop", "all", "--topics", "shop-*", "--groups", "shop-*")
-        apply(site, "quotas: [{user: shop, producer_byte_rate: 1000000}, {topic_prefix: shop-, partitions: 50}]\n"
-                    "groups: {shop-billing: {consumer.session.timeout.ms: 20000}}")
+        apply(
+            site,
+            "quotas: [{user: shop, producer_byte_rate: 1000000}, {topic_prefix: shop-, partitions: 50}]\n"
+            "groups: {shop-billing: {consumer.session.timeout.ms: 20000}}",
+        )
         fill(site, "shop-orders")
         site.run("consume", "shop-orders", "--group", "shop-billing", "-n", "6")
 
@@ -65,7 +74,9 @@ def fill(site: Cairn, topic: str) -> None:
 
 
 def commit(site: Cairn, group: str, topic: str, offset: int) -> None:
-    site.call_until_ok("cairn.v1.Groups/CommitOffsets", {"group": group, "offsets": [{"topic": topic, "offset": offset}]})
+    site.call_until_ok(
+        "cairn.v1.Groups/CommitOffsets", {"group": group, "offsets": [{"topic": topic, "offset": offset}]}
+    )
 
 
 def offsets(site: Cairn, group: str) -> dict[str, int]:

@@ -1,4 +1,5 @@
 """tests/state/standby_test.py CAIRN [TEST...] — the users, ACLs, quotas and settings of a standby."""
+
 import unittest
 
 from harness import Cairn
@@ -35,7 +36,9 @@ class AccessTest(SitesTest):
         self.assertIn("quota of user shop differs", self.warnings(*self.verify))
         self.east.nodes[0].stop()
         self.west.run("mirror", "promote", "*", "--force")
-        self.assertEqual(self.as_user(self.west, "shop").run("consume", "shop-orders", "--group", "shop-billing"), "record\n" * 4)
+        self.assertEqual(
+            self.as_user(self.west, "shop").run("consume", "shop-orders", "--group", "shop-billing"), "record\n" * 4
+        )
 
     def test_status_and_promote_only_warn_and_a_promoted_site_keeps_its_rules(self):
         for command in (("status",), ("promote", "*", "--quiet-ms", "0")):

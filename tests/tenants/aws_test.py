@@ -3,6 +3,7 @@
 
 The stores, STS and the container endpoint are mocks on loopback, and the instance metadata service is disabled. With --botocore,
 the expectations are also checked against botocore 1.31 or later."""
+
 import json
 import re
 import ssl
@@ -47,15 +48,30 @@ SETUPS = [
     ("[profile work]\nendpoint_url = $two", "", KEYS + "AWS_PROFILE=work", "two variable"),
     ("[default]\nendpoint_url = $two", "", KEYS, "!endpoint_url"),
     ("", FILE + "[work]\n" + keys("work"), ONE + "AWS_DEFAULT_PROFILE=work", "one work"),
-    ("", FILE + "[work]\n" + keys("work"), ONE + "AWS_DEFAULT_PROFILE=work AWS_PROFILE=default", "!AWS_DEFAULT_PROFILE"),
+    (
+        "",
+        FILE + "[work]\n" + keys("work"),
+        ONE + "AWS_DEFAULT_PROFILE=work AWS_PROFILE=default",
+        "!AWS_DEFAULT_PROFILE",
+    ),
     ('[profile "work"]\n' + keys("work"), FILE, ONE + "AWS_PROFILE=work", "one work"),
-    ("[profile work]\nendpoint_url = $one\n[work]\nendpoint_url = $two", "[work]\n" + keys("work"), "AWS_PROFILE=work", "one work"),
+    (
+        "[profile work]\nendpoint_url = $one\n[work]\nendpoint_url = $two",
+        "[work]\n" + keys("work"),
+        "AWS_PROFILE=work",
+        "one work",
+    ),
     ("[profile work]\n" + keys("work"), "[profile work]\n" + keys("ignored"), ONE + "AWS_PROFILE=work", "one work"),
     ("[default]\n[profile default]", FILE, ONE, "![profile default]"),
     ("", FILE, ONE + "AWS_SHARED_CREDENTIALS_FILE=$$HOME/.aws/credentials", "one file"),
     ("", FILE, ONE + POD, "one pod one"),
     (f"[default]\nrole_arn = {ROLE}own\nweb_identity_token_file = $home/token", FILE, ONE, "one own"),
-    (f"[profile far]\nrole_arn = {ROLE}far\nsource_profile = default", FILE, ONE + POD + "AWS_PROFILE=far", "!source_profile"),
+    (
+        f"[profile far]\nrole_arn = {ROLE}far\nsource_profile = default",
+        FILE,
+        ONE + POD + "AWS_PROFILE=far",
+        "!source_profile",
+    ),
     (f"[default]\nrole_arn = {ROLE}far\ncredential_source = EcsContainer", "", ONE + POD, "!credential_source"),
     (f"[default]\nrole_arn = {ROLE}far", "", ONE + POD, "!role_arn"),
     ("[default]\nsso_account_id = 1", FILE, ONE, "!sso_account_id"),
@@ -75,8 +91,10 @@ class Mock(BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("content-length", 0))).decode("latin1")
         status, name = 200, self.server.name
         if role := re.search(r"role%2F(\w+)", body):
-            out = (f"<R><AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>{role[1]}</AccessKeyId><SecretAccessKey>s</SecretAccessKey>"
-                   f"<SessionToken>{name}</SessionToken><Expiration>{EXPIRY}</Expiration></Credentials></AssumeRoleWithWebIdentityResult></R>")
+            out = (
+                f"<R><AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>{role[1]}</AccessKeyId><SecretAccessKey>s</SecretAccessKey>"
+                f"<SessionToken>{name}</SessionToken><Expiration>{EXPIRY}</Expiration></Credentials></AssumeRoleWithWebIdentityResult></R>"
+            )
         elif self.path == "/container":
             out = json.dumps({"AccessKeyId": "container", "SecretAccessKey": "s", "Token": name, "Expiration": EXPIRY})
         else:
@@ -122,10 +140,16 @@ def main(cairn, home):
             commands.append([sys.executable, "-c", BOTOCORE])
         for command in commands:
             seen.clear()
-            said = subprocess.run(command, env=environment, capture_output=True, text=True, check=False, timeout=120).stderr
-            if not (not seen and expected[1:] in said if refuses else seen and all(one.startswith(expected) for one in seen)):
+            said = subprocess.run(
+                command, env=environment, capture_output=True, text=True, check=False, timeout=120
+            ).stderr
+            if not (
+                not seen and expected[1:] in said if refuses else seen and all(one.startswith(expected) for one in seen)
+            ):
                 failures += 1
-                print(f"FAILED: {command[0]} with {config!r}, {credentials!r}, {variables!r}: expected {expected}, got {set(seen)}\n{said[-300:]}")
+                print(
+                    f"FAILED: {command[0]} with {config!r}, {credentials!r}, {variables!r}: expected {expected}, got {set(seen)}\n{said[-300:]}"
+                )
     print(f"{len(SETUPS)} setups, {failures} failures")
     return failures > 0
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """tests/tenants/teams_test.py CAIRN [TEST...] — ACL rules and quotas on three nodes, through all protocols. Needs kcat."""
+
 import base64
 import json
 import shutil
@@ -32,7 +33,11 @@ def await_decision(allowed, *request):
 
 
 def produce_by_http(user, topic):
-    return teams.http(user, "log.v1.Log/Produce", {"topic": topic, "records": [{"value": base64.b64encode(KILOBYTE.encode()).decode()}]})
+    return teams.http(
+        user,
+        "log.v1.Log/Produce",
+        {"topic": topic, "records": [{"value": base64.b64encode(KILOBYTE.encode()).decode()}]},
+    )
 
 
 class KafkaConnection:
@@ -41,7 +46,11 @@ class KafkaConnection:
     def __init__(self, user, port):
         self.socket = socket.create_connection(("127.0.0.1", port), 60)
         token = f"\0{user}\0{password_of(user)}".encode()
-        self.admitted = self.ask(17, 1, b"\0\5PLAIN") and self.ask(36, 0, struct.pack(">i", len(token)) + token) and self.ask(18, 0, b"")
+        self.admitted = (
+            self.ask(17, 1, b"\0\5PLAIN")
+            and self.ask(36, 0, struct.pack(">i", len(token)) + token)
+            and self.ask(18, 0, b"")
+        )
 
     def ask(self, api, version, body):
         request = struct.pack(">hhih", api, version, 1, -1) + body
@@ -115,8 +124,10 @@ class AclTest(unittest.TestCase):
         self.assertNotIn("typed-c", teams.manage("acl", "list"))
 
     def test_the_output_of_kafka_acls_is_applied_unchanged(self):
-        listed = ("Current ACLs for resource `ResourcePattern(resourceType=TOPIC, name=moved-, patternType=PREFIXED)`: \r\n"
-                  " \t(principal=User:mover, host=*, operation=READ, permissionType=ALLOW)\r\n")
+        listed = (
+            "Current ACLs for resource `ResourcePattern(resourceType=TOPIC, name=moved-, patternType=PREFIXED)`: \r\n"
+            " \t(principal=User:mover, host=*, operation=READ, permissionType=ALLOW)\r\n"
+        )
         teams.admin.run("acl", "from-kafka", "--apply", stdin=listed)
         await_decision(True, "mover", "moved-1", "consume")
         self.assertIn("moved-*", teams.manage("acl", "list", "--user", "mover"))
@@ -134,8 +145,14 @@ class QuotaTest(unittest.TestCase):
     def test_stored_bytes_stop_one_prefix_until_its_records_are_deleted(self):
         self.set("--topics", "bulk-full*", stored_bytes="200kB")
         teams.bulk.run("topic", "create", "bulk-full", "--partitions", "3")
-        wait_until(lambda: teams.bulk.attempt("produce", "bulk-full", stdin=KILOBYTE * 50).returncode != 0, "the quota is reached")
-        wait_until(lambda: teams.metric('cairn_quota_used_ratio{quota="stored_bytes",prefix="bulk-full*"}') >= 3, "all nodes know it")
+        wait_until(
+            lambda: teams.bulk.attempt("produce", "bulk-full", stdin=KILOBYTE * 50).returncode != 0,
+            "the quota is reached",
+        )
+        wait_until(
+            lambda: teams.metric('cairn_quota_used_ratio{quota="stored_bytes",prefix="bulk-full*"}') >= 3,
+            "all nodes know it",
+        )
         teams.bulk.fails("produce", "bulk-full", stdin="one\n", saying="quota")
         self.assertIn("Policy violation", teams.kcat("bulk", "-P", "-t", "bulk-full", stdin="one\n").stderr)
         self.assertEqual(produce_by_http("bulk", "bulk-full")[0], 429)
@@ -146,7 +163,9 @@ class QuotaTest(unittest.TestCase):
         teams.bulk.run("topic", "delete", "bulk-full", "--yes")
         wait_until(lambda: used("stored_bytes", topics="bulk-full") == 0, "the bytes are released")
         teams.bulk.run("topic", "create", "bulk-full-again")
-        wait_until(lambda: teams.bulk.attempt("produce", "bulk-full-again", stdin="one\n").returncode == 0, "writes resume")
+        wait_until(
+            lambda: teams.bulk.attempt("produce", "bulk-full-again", stdin="one\n").returncode == 0, "writes resume"
+        )
 
     def test_values_have_units_and_an_ambiguous_one_gets_a_warning_or_an_error(self):
         self.assertIn("grace_ms 5400000", teams.manage("cluster", "set", "--config", "grace_ms=1h30m"))
@@ -157,9 +176,13 @@ class QuotaTest(unittest.TestCase):
 
     def test_a_team_at_its_quota_can_delete_keys(self):
         self.set("--topics", "bulk-keyed*", stored_bytes="1.5kB")
-        teams.bulk.run("topic", "create", "bulk-keyed", "--cleanup-policy", "compact", "--config", "delete.retention.ms=1d")
+        teams.bulk.run(
+            "topic", "create", "bulk-keyed", "--cleanup-policy", "compact", "--config", "delete.retention.ms=1d"
+        )
+
         def write(lines):
             return teams.kcat("bulk", "-P", "-t", "bulk-keyed", "-K", ":", "-Z", stdin=lines)
+
         wait_until(lambda: "Policy violation" in write("a:" + KILOBYTE).stderr, "the quota is reached")
         self.assertEqual(write("a:\n").returncode, 0)
         self.assertIn("Policy violation", write("a:\nb:one\n").stderr)
@@ -167,10 +190,23 @@ class QuotaTest(unittest.TestCase):
     def test_a_transaction_at_the_quota_can_still_end(self):
         self.set("--topics", "bulk-open*", stored_bytes="20kB")
         teams.bulk.run("topic", "create", "bulk-open")
-        done = teams.kcat("bulk", "-P", "-t", "bulk-open", "-X", "transactional.id=bulk-open", "-X", "batch.num.messages=10",
-                          "-X", "transaction.timeout.ms=5000", stdin=KILOBYTE * 100)
+        done = teams.kcat(
+            "bulk",
+            "-P",
+            "-t",
+            "bulk-open",
+            "-X",
+            "transactional.id=bulk-open",
+            "-X",
+            "batch.num.messages=10",
+            "-X",
+            "transaction.timeout.ms=5000",
+            stdin=KILOBYTE * 100,
+        )
         self.assertIn("Policy violation", done.stderr)
-        wait_until(lambda: "bulk-open" not in teams.admin.run("transaction", "list", "--open"), "the transaction is aborted")
+        wait_until(
+            lambda: "bulk-open" not in teams.admin.run("transaction", "list", "--open"), "the transaction is aborted"
+        )
         self.assertEqual(teams.bulk.run("consume", "bulk-open"), "")
 
     def test_partitions_are_limited_for_every_way_to_get_them(self):
@@ -178,15 +214,23 @@ class QuotaTest(unittest.TestCase):
         teams.bulk.run("topic", "create", "bulk-few", "--partitions", "3")
         teams.bulk.fails("topic", "create", "bulk-few-more", saying="quota")
         teams.bulk.fails("topic", "alter", "bulk-few", "--partitions", "4", saying="quota")
-        self.assertNotEqual(teams.kcat("bulk", "-P", "-t", "bulk-few-auto", "-X", "message.timeout.ms=3000", stdin="one\n").returncode, 0)
+        self.assertNotEqual(
+            teams.kcat("bulk", "-P", "-t", "bulk-few-auto", "-X", "message.timeout.ms=3000", stdin="one\n").returncode,
+            0,
+        )
         self.assertEqual(used("partitions", topics="bulk-few"), 3)
 
     def test_old_groups_commit_when_new_ones_are_rejected(self):
         topic = "bulk-grouped"
         teams.bulk.run("topic", "create", topic)
+
         def commit(number):
-            return teams.http("bulk", "cairn.v1.Groups/CommitOffsets",
-                              {"group": f"bulk-job-{number}", "offsets": [{"topic": topic, "offset": 1, "metadata": "x" * 3000}]})
+            return teams.http(
+                "bulk",
+                "cairn.v1.Groups/CommitOffsets",
+                {"group": f"bulk-job-{number}", "offsets": [{"topic": topic, "offset": 1, "metadata": "x" * 3000}]},
+            )
+
         self.set("--groups", "bulk-job*", group_bytes="32kB")
         wait_until(lambda: commit(0)[0] == 200, "the coordinators run")
         self.assertTrue(any("quota" in commit(number)[1] for number in range(1, 100)))
@@ -197,17 +241,23 @@ class QuotaTest(unittest.TestCase):
         topic = "bulk-paced"
         teams.bulk.run("topic", "create", topic)
         records = KILOBYTE * 80
+
         def pauses(quota, job):
             sample = f'cairn_quota_throttled_seconds_total{{quota="{quota}_byte_rate"}}'
             before = teams.metric(sample)
             result = job()
             self.assertGreater(teams.metric(sample), before)
             return result
+
         self.assertEqual(pauses("producer", lambda: teams.kcat("bulk", "-P", "-t", topic, stdin=records)).returncode, 0)
         pauses("producer", lambda: teams.bulk.run("produce", topic, stdin=records))
-        self.assertEqual(pauses("consumer", lambda: teams.kcat("bulk", "-C", "-e", "-q", "-t", topic)).stdout, records * 2)
+        self.assertEqual(
+            pauses("consumer", lambda: teams.kcat("bulk", "-C", "-e", "-q", "-t", topic)).stdout, records * 2
+        )
         self.assertEqual(pauses("consumer", lambda: teams.bulk.run("consume", topic)), records * 2)
-        self.assertEqual(pauses("consumer", lambda: teams.http("bulk", f"records.json?topic={topic}&offset=0&limit=160"))[0], 200)
+        self.assertEqual(
+            pauses("consumer", lambda: teams.http("bulk", f"records.json?topic={topic}&offset=0&limit=160"))[0], 200
+        )
 
     def test_rules_and_quotas_hold_through_a_gateway(self):
         node, gateway = teams.admin.nodes[2], f"127.0.0.1:{free_ports(1)}"
@@ -218,24 +268,31 @@ class QuotaTest(unittest.TestCase):
         self.set("--user", "bulk", produce_rate="50kB")
         self.set("--topics", "bulk-far*", stored_bytes="100kB")
         teams.bulk.run("topic", "create", "bulk-far", "--partitions", "3")
+
         def write(user, partition, records):
             return teams.kcat(user, "-b", gateway, "-P", "-t", "bulk-far", "-p", str(partition), stdin=records)
+
         sample = 'cairn_quota_throttled_seconds_total{quota="producer_byte_rate"}'
         before = teams.metric(sample)
         self.assertEqual(write("bulk", 0, KILOBYTE * 110).returncode, 0)
         self.assertGreater(teams.metric(sample), before)
         for partition in range(3):
             self.assertIn("authorization failed", write("shop", partition, "one\n").stderr)
-            wait_until(lambda partition=partition: "Policy violation" in write("bulk", partition, "one\n").stderr, "the quota is reached")
+            wait_until(
+                lambda partition=partition: "Policy violation" in write("bulk", partition, "one\n").stderr,
+                "the quota is reached",
+            )
 
     def test_connections_are_limited_for_each_user(self):
         self.set("--user", "bulk", connections="2")
         port = teams.admin.ports[1]
         held = []
+
         def hold(user):
             connection = KafkaConnection(user, port)
             self.addCleanup(connection.socket.close)
             return connection.admitted and not held.append(connection)
+
         for _ in range(2):
             wait_until(lambda: hold("bulk"), "bulk has a connection")
         self.assertFalse(hold("bulk"))
@@ -255,8 +312,10 @@ class RestartTest(unittest.TestCase):
             node.start()
         await_decision(True, "shop", "shop-any", "produce")
         self.assertEqual(teams.manage("acl", "list"), rules)
-        self.assertIn({"client_id": "kept", "quota": "producer_byte_rate", "limit": 1e6},
-                      json.loads(teams.admin.run("quota", "list", "--output", "json"))["quotas"])
+        self.assertIn(
+            {"client_id": "kept", "quota": "producer_byte_rate", "limit": 1e6},
+            json.loads(teams.admin.run("quota", "list", "--output", "json"))["quotas"],
+        )
 
 
 if __name__ == "__main__":

@@ -1,4 +1,5 @@
 """token_client.py ADDRESS TOPIC TOKEN_URL — as TokenClient.java, with librdkafka."""
+
 import itertools
 import sys
 import time
@@ -6,9 +7,15 @@ import time
 from confluent_kafka import Consumer, Producer
 
 address, topic, url = sys.argv[1:]
-settings = {"bootstrap.servers": address, "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER",
-            "sasl.oauthbearer.method": "oidc", "sasl.oauthbearer.token.endpoint.url": url,
-            "sasl.oauthbearer.client.id": "shop", "sasl.oauthbearer.client.secret": "secret"}
+settings = {
+    "bootstrap.servers": address,
+    "security.protocol": "SASL_PLAINTEXT",
+    "sasl.mechanism": "OAUTHBEARER",
+    "sasl.oauthbearer.method": "oidc",
+    "sasl.oauthbearer.token.endpoint.url": url,
+    "sasl.oauthbearer.client.id": "shop",
+    "sasl.oauthbearer.client.secret": "secret",
+}
 producer = Producer({**settings, "enable.idempotence": True})
 consumer = Consumer({**settings, "group.id": topic, "auto.offset.reset": "earliest"})
 consumer.subscribe([topic], on_assign=lambda *_: print("assigned", flush=True))

@@ -1,4 +1,5 @@
 """Runs the steps that end with `&`, in the CPU time that the other steps leave unused."""
+
 import os
 from concurrent.futures import Future, ThreadPoolExecutor
 

@@ -1,4 +1,5 @@
 """Runs a `cases` step: a selection of the tests that CTest knows."""
+
 import json
 import os
 import subprocess
@@ -26,9 +27,24 @@ def run_ctest(run: SuiteRun, build: Path, numbers: list[int], environment: dict[
     with tempfile.TemporaryDirectory() as scratch:
         report = Path(scratch) / "report.xml"
         under = ["tests/lib/under", environment["CAIRN_CONDITIONS"]] if "CAIRN_CONDITIONS" in environment else []
-        _, output = run.execute([*under, "ctest", "--test-dir", str(build), "--output-on-failure", "--output-junit", str(report),
-                                 "--test-output-truncation", "head", "--parallel", str(len(os.sched_getaffinity(0)) * SLOTS_PER_CORE),
-                                 "-I", ",".join(map(str, [0, 0, 0, *numbers]))], environment)
+        _, output = run.execute(
+            [
+                *under,
+                "ctest",
+                "--test-dir",
+                str(build),
+                "--output-on-failure",
+                "--output-junit",
+                str(report),
+                "--test-output-truncation",
+                "head",
+                "--parallel",
+                str(len(os.sched_getaffinity(0)) * SLOTS_PER_CORE),
+                "-I",
+                ",".join(map(str, [0, 0, 0, *numbers])),
+            ],
+            environment,
+        )
         cases = ElementTree.parse(report).findall("testcase") if report.exists() else []
     if len(cases) != len(numbers):
         run.fail(f"ctest reported {len(cases)} of {len(numbers)} tests", output)
@@ -69,6 +85,8 @@ def run_cases(run: SuiteRun, selection: Selection, table: list[Suite], again: bo
         else:
             stamps[program] = stamp
     if chosen:
-        passed = run_ctest(run, build, [number for number, (name, _) in enumerate(tests, 1) if name in chosen], selection.environment)
+        passed = run_ctest(
+            run, build, [number for number, (name, _) in enumerate(tests, 1) if name in chosen], selection.environment
+        )
         for program, stamp in stamps.items():
             stamp.record(units[program] <= passed)

@@ -1,4 +1,5 @@
 """The committed table of the last pass of each long suite, and the state of the tree that a pass stands for."""
+
 import re
 import subprocess
 from collections.abc import Iterable

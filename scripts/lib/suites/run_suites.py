@@ -1,4 +1,5 @@
 """Interprets tests/suites for scripts/test, which has the help text. Runs in the root of the tree."""
+
 import argparse
 import difflib
 import os
@@ -38,7 +39,10 @@ def positive_number(text: str) -> str:
 def files_changed_since(commit: str) -> list[Path]:
     """A moved file counts at both places."""
     names = b""
-    for words in (["diff", "-z", "--name-only", "--no-renames", "--end-of-options", commit, "--"], ["ls-files", "-z", "--others", "--exclude-standard"]):
+    for words in (
+        ["diff", "-z", "--name-only", "--no-renames", "--end-of-options", commit, "--"],
+        ["ls-files", "-z", "--others", "--exclude-standard"],
+    ):
         done = subprocess.run(["git", *words], capture_output=True, check=False)
         if done.returncode != 0:
             raise argparse.ArgumentTypeError(f"expected a commit of this repository, not '{commit}'")
@@ -47,7 +51,9 @@ def files_changed_since(commit: str) -> list[Path]:
 
 
 def parse_options(table: list[Suite]) -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="scripts/test", usage="%(prog)s [OPTION...] [SUITE...]; see --help and --list", allow_abbrev=False)
+    parser = argparse.ArgumentParser(
+        prog="scripts/test", usage="%(prog)s [OPTION...] [SUITE...]; see --help and --list", allow_abbrev=False
+    )
     for tier in TIERS:
         parser.add_argument(f"--{tier}", dest="tiers", action="append_const", const=tier)
     parser.add_argument("--since", dest="changed", type=files_changed_since)
@@ -61,8 +67,12 @@ def parse_options(table: list[Suite]) -> argparse.Namespace:
     options = parser.parse_intermixed_args()
     if options.minutes and not options.stale:
         parser.error("--minutes requires --stale")
-    if options.stale and (options.suites or options.tiers or options.changed is not None or options.fuzz_seconds or options.sim_seeds):
-        parser.error("--stale chooses its suites and runs them in full; it accepts only --minutes, --again and --dry-run")
+    if options.stale and (
+        options.suites or options.tiers or options.changed is not None or options.fuzz_seconds or options.sim_seeds
+    ):
+        parser.error(
+            "--stale chooses its suites and runs them in full; it accepts only --minutes, --again and --dry-run"
+        )
     if options.stale and not options.dry_run and clean_commit() is None:
         parser.error("--stale records its passes by commit, so it requires a clean git tree; see git status")
     names = [suite.name for suite in table]
@@ -94,7 +104,9 @@ def choose(table: list[Suite], options: argparse.Namespace) -> list[Suite]:
         names = options.suites or [suite.name for suite in table if suite.tier in (options.tiers or ["quick"])]
     else:
         whole_tiers = set(options.tiers or []) - {"long"}
-        names = options.suites + [suite.name for suite in table if suite.tier in whole_tiers or any(map(suite.covers, options.changed))]
+        names = options.suites + [
+            suite.name for suite in table if suite.tier in whole_tiers or any(map(suite.covers, options.changed))
+        ]
     by_name = {suite.name: suite for suite in table}
     return [by_name[name] for name in dict.fromkeys(names + (["fuzz"] if options.fuzz_seconds else []))]
 
@@ -102,7 +114,11 @@ def choose(table: list[Suite], options: argparse.Namespace) -> list[Suite]:
 def meet_requirements(suite: Suite, run: SuiteRun) -> bool:
     known = {line.partition(" ")[0] for line in Path("scripts/packages").read_text(encoding="utf-8").splitlines()}
     groups = [one for one in suite.requirements if one in known]
-    missing = [one for one in suite.requirements if one not in known and not (os.geteuid() == 0 if one == "root" else shutil.which(one))]
+    missing = [
+        one
+        for one in suite.requirements
+        if one not in known and not (os.geteuid() == 0 if one == "root" else shutil.which(one))
+    ]
     if missing:
         run.skipped.append(f"requires {', '.join(missing)}")
         return False
@@ -132,7 +148,9 @@ def run_steps(suite: Suite, run: SuiteRun, table: list[Suite], again: bool, back
 
 def is_resized(suite: Suite) -> bool:
     """True if --sim-seeds or --fuzz-seconds replaces the amount of work that the table gives the suite."""
-    return any(os.environ[variable] and variable in step for variable in ("SIM_SEEDS", "FUZZ_SECONDS") for step in suite.steps)
+    return any(
+        os.environ[variable] and variable in step for variable in ("SIM_SEEDS", "FUZZ_SECONDS") for step in suite.steps
+    )
 
 
 def record(suite: Suite, run: SuiteRun, commit: str | None) -> str:
@@ -179,13 +197,22 @@ def print_oldest_pass(table: list[Suite]) -> None:
     if missing := [name for name in names if name not in passes]:
         print(f"{len(missing)} of {len(names)} long suites have no recorded pass (scripts/test --stale)")
     elif names:
-        print(f"The oldest pass of a long suite is that of {names[0]}, at {passes[names[0]].ended} (scripts/test --stale)")
+        print(
+            f"The oldest pass of a long suite is that of {names[0]}, at {passes[names[0]].ended} (scripts/test --stale)"
+        )
 
 
 def print_left_out(table: list[Suite], chosen: list[Suite]) -> None:
     for tier in TIERS:
         if names := [suite.name for suite in table if suite.tier == tier and suite not in chosen]:
-            print(textwrap.fill(f"Left out (scripts/test --{tier}): {', '.join(names)}", 120, subsequent_indent="  ", break_on_hyphens=False))
+            print(
+                textwrap.fill(
+                    f"Left out (scripts/test --{tier}): {', '.join(names)}",
+                    120,
+                    subsequent_indent="  ",
+                    break_on_hyphens=False,
+                )
+            )
 
 
 def run_suites(chosen: list[Suite], table: list[Suite], options: argparse.Namespace) -> list[tuple[SuiteRun, bool]]:
@@ -214,7 +241,9 @@ def main() -> int:
     options = parse_options(table)
     # RapidCheck would choose a new seed in each run. The suite `properties` tries new ones.
     os.environ.setdefault("RC_PARAMS", "seed=377295005971350834")
-    os.environ.setdefault("MAVEN_OPTS", "-XX:TieredStopAtLevel=1")  # Maven ends before the optimising JIT compiler pays off
+    os.environ.setdefault(
+        "MAVEN_OPTS", "-XX:TieredStopAtLevel=1"
+    )  # Maven ends before the optimising JIT compiler pays off
     os.environ.update(
         AWS_EC2_METADATA_DISABLED="true",  # no test may use the role of the machine that runs it
         CAIRN_DEBUG_CHECKS="1",
@@ -237,7 +266,11 @@ def main() -> int:
         summary.append(run.summary())
         summary += [f"    failed: {what} (see {run.log})" for what in run.failed]
         summary += [f"    skipped: {what}" for what in run.skipped]
-        summary += [f"    slow: {name}, {seconds:.0f} s" for seconds, name in sorted(run.times, reverse=True) if seconds > SLOW_SECONDS]
+        summary += [
+            f"    slow: {name}, {seconds:.0f} s"
+            for seconds, name in sorted(run.times, reverse=True)
+            if seconds > SLOW_SECONDS
+        ]
     print("", *summary, f"{'total':20} {time.monotonic() - began:5.0f} s", "", sep="\n")
     print_oldest_pass(table)
     if not options.suites and not options.stale:

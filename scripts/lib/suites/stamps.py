@@ -1,4 +1,5 @@
 """Remembers what has passed, in build/passed, together with a digest of everything that the result depends on."""
+
 import functools
 import hashlib
 import uuid
@@ -22,7 +23,12 @@ def program_state(program: Path) -> str:
     """A unit test program, the files that it may read, and the installed packages."""
     if not PACKAGES.exists():
         return str(uuid.uuid4())  # with unknown libraries, nothing counts as unchanged
-    data = [path for top in ("src", "docs", "tests/process") for path in Path(top).rglob("*") if path.suffix not in (".cc", ".h")]
+    data = [
+        path
+        for top in ("src", "docs", "tests/process")
+        for path in Path(top).rglob("*")
+        if path.suffix not in (".cc", ".h")
+    ]
     return digest([program, PACKAGES, *data])
 
 

@@ -1,4 +1,5 @@
 """The log, the progress messages and the results of one suite."""
+
 import os
 import re
 import subprocess
@@ -37,22 +38,32 @@ class SuiteRun:
         output = ""
         with self.log.open("ab") as writer, self.log.open(errors="replace") as reader:
             reader.seek(0, os.SEEK_END)
-            with subprocess.Popen(command, stdout=writer, stderr=writer, stdin=subprocess.DEVNULL,
-                                  env=os.environ | (environment or {})) as process:
+            with subprocess.Popen(
+                command, stdout=writer, stderr=writer, stdin=subprocess.DEVNULL, env=os.environ | (environment or {})
+            ) as process:
                 while True:
                     try:
                         return process.wait(PROGRESS_SECONDS), output + reader.read()
                     except subprocess.TimeoutExpired:
                         output += reader.read()
-                        lines = [line for line in output[-4000:].splitlines() if not re.match(r"\s*(Start +\d+:|$)", line)]
-                        print(f"   {self.name} {time.monotonic() - self.began:4.0f} s  {' '.join(''.join(lines[-1:]).split())[:100]}", flush=True)
+                        lines = [
+                            line for line in output[-4000:].splitlines() if not re.match(r"\s*(Start +\d+:|$)", line)
+                        ]
+                        print(
+                            f"   {self.name} {time.monotonic() - self.began:4.0f} s  {' '.join(''.join(lines[-1:]).split())[:100]}",
+                            flush=True,
+                        )
 
     def fail(self, what: str, output: str = "") -> None:
         self.failed.append(what)
         print(f"FAILED: {what}", *output.splitlines()[-SHOWN_LINES:], sep="\n", flush=True)
 
     def skip(self, what: str, output: str) -> None:
-        reasons = re.findall(r": Skipped\n(.+)", output) or re.findall(r".*skipped.*", output) or output.strip().splitlines()[-1:]
+        reasons = (
+            re.findall(r": Skipped\n(.+)", output)
+            or re.findall(r".*skipped.*", output)
+            or output.strip().splitlines()[-1:]
+        )
         self.skipped.append(f"{what}: {'; '.join(dict.fromkeys(reasons))}")
 
     def prepare(self, command: str) -> bool:
@@ -73,5 +84,12 @@ class SuiteRun:
             self.passed += 1
 
     def summary(self) -> str:
-        counts = {"passed": self.passed, "passed before": self.unchanged, "FAILED": len(self.failed), "SKIPPED": len(self.skipped)}
-        return f"{self.name:20} {self.seconds():5} s  " + ", ".join(f"{count} {word}" for word, count in counts.items() if count)
+        counts = {
+            "passed": self.passed,
+            "passed before": self.unchanged,
+            "FAILED": len(self.failed),
+            "SKIPPED": len(self.skipped),
+        }
+        return f"{self.name:20} {self.seconds():5} s  " + ", ".join(
+            f"{count} {word}" for word, count in counts.items() if count
+        )

@@ -1,4 +1,5 @@
 """Reads tests/suites, whose header describes the format."""
+
 import re
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
@@ -42,8 +43,12 @@ def parse_selection(step: str) -> Selection | None:
     if not match:
         return None
     patterns = match[3].split()
-    return Selection(dict(re.findall(r"(\w+)=(\S+)", match[1])), match[2],
-                     [one for one in patterns if not one.startswith("-")], [one[1:] for one in patterns if one.startswith("-")])
+    return Selection(
+        dict(re.findall(r"(\w+)=(\S+)", match[1])),
+        match[2],
+        [one for one in patterns if not one.startswith("-")],
+        [one[1:] for one in patterns if one.startswith("-")],
+    )
 
 
 def read_table(path: Path) -> list[Suite]:
@@ -66,7 +71,9 @@ def read_table(path: Path) -> list[Suite]:
             suites.append(Suite(row[0], row[1], [] if row[2] == "-" else row[2].split(","), [row[3]]))
     for suite in suites:
         if suite.tier == "long" and any(step.endswith(" &") for step in suite.steps):
-            raise SystemExit(f"{path}: the recorded result of the long suite {suite.name} would not include its background step")
+            raise SystemExit(
+                f"{path}: the recorded result of the long suite {suite.name} would not include its background step"
+            )
     return suites
 
 
@@ -88,5 +95,8 @@ def match_length(selection: Selection, test: str) -> int:
 
 def select(selection: Selection, tests: list[str], table: list[Suite]) -> list[str]:
     rivals = [other for other in selections(table) if competes(other) and competes(selection)]
-    return [test for test in tests
-            if (length := match_length(selection, test)) and all(match_length(rival, test) <= length for rival in rivals)]
+    return [
+        test
+        for test in tests
+        if (length := match_length(selection, test)) and all(match_length(rival, test) <= length for rival in rivals)
+    ]

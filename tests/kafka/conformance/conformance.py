@@ -3,6 +3,7 @@
 Each row of the table is a topic with three replicas on four nodes. Every reader reads every topic. A new feature adds
 a value to a column, or a column.
 """
+
 import contextlib
 import json
 import re
@@ -23,8 +24,16 @@ COLUMNS = {
     "codec": ["none", "gzip", "snappy", "lz4", "zstd"],
     "batch_bytes": [4_000, 500_000],
     "timestamps": ["CreateTime", "LogAppendTime"],
-    "event": ["nothing", "compaction", "delete_records", "archive_only", "restore_from_archive", "restore_from_backup",
-              "repair", "new_replica"],
+    "event": [
+        "nothing",
+        "compaction",
+        "delete_records",
+        "archive_only",
+        "restore_from_archive",
+        "restore_from_backup",
+        "repair",
+        "new_replica",
+    ],
     "route": ["direct", "gateway", "no_replica"],
     "transactions": [False, True],
     "speed": list(SPEEDS),
@@ -33,16 +42,31 @@ READERS = ["java", "librdkafka", "franz-go", "cairn"]
 RECORDS = 2000
 DELETED = 777  # within a batch
 # The last 100 records replace the first 100, so compaction rewrites a large batch.
-WRITTEN = [(f"key-{i % (RECORDS - 100)}", f"value {i} " + " ".join(str(i * n * 7919) for n in range(1, 15)))
-           for i in range(RECORDS)]
+WRITTEN = [
+    (f"key-{i % (RECORDS - 100)}", f"value {i} " + " ".join(str(i * n * 7919) for n in range(1, 15)))
+    for i in range(RECORDS)
+]
 
 
 class Run:
     def __init__(self, lab, clients):
         self.program, self.clients, self.work = lab.cairn, clients, lab.directory
-        flags = ("--archive-url", f"file://{self.work}/archive", "--archive-delay-ms", "200", "--retention-interval-ms", "300")
-        self.cluster = Cairn(lab, "node", 4, flags, without=["secured"],  # the Java and Go clients do not log in
-                             prepare=lambda node: node.flags.extend(["--kafka-gateway-addr", node.gateway_address]))
+        flags = (
+            "--archive-url",
+            f"file://{self.work}/archive",
+            "--archive-delay-ms",
+            "200",
+            "--retention-interval-ms",
+            "300",
+        )
+        self.cluster = Cairn(
+            lab,
+            "node",
+            4,
+            flags,
+            without=["secured"],  # the Java and Go clients do not log in
+            prepare=lambda node: node.flags.extend(["--kafka-gateway-addr", node.gateway_address]),
+        )
         self.cluster.await_settled()
         self.nodes, ids = self.cluster.nodes, self.cluster.node_ids()
         self.ids = {ids[node.name]: node for node in self.nodes}
@@ -91,16 +115,38 @@ class Run:
                 settings |= {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0"}
             if row["event"] in ("compaction", "archive_only", "repair"):
                 settings["segment.ms"] = "1000"
-            jobs.append(["create", self.nodes[0].address, row["topic"], 2 if row["event"] == "new_replica" else 3,
-                         *(f"{name}={value}" for name, value in settings.items())])
+            jobs.append(
+                [
+                    "create",
+                    self.nodes[0].address,
+                    row["topic"],
+                    2 if row["event"] == "new_replica" else 3,
+                    *(f"{name}={value}" for name, value in settings.items()),
+                ]
+            )
         self.clients.work("java", jobs)
         self.cluster.await_settled()
         # The aborted records have the keys of the committed ones.
-        aborts = [["abort", self.address(row, "java"), row["topic"], self.work / "input"] for row in rows if row["transactions"]]
+        aborts = [
+            ["abort", self.address(row, "java"), row["topic"], self.work / "input"]
+            for row in rows
+            if row["transactions"]
+        ]
         self.clients.work("java", aborts)
         for writer in COLUMNS["writer"]:
-            self.work_at_speed(writer, [row for row in rows if row["writer"] == writer], lambda row, address: [
-                "write", address, row["topic"], self.work / "input", row["codec"], row["batch_bytes"], row["topic"] if row["transactions"] else "-"])
+            self.work_at_speed(
+                writer,
+                [row for row in rows if row["writer"] == writer],
+                lambda row, address: [
+                    "write",
+                    address,
+                    row["topic"],
+                    self.work / "input",
+                    row["codec"],
+                    row["batch_bytes"],
+                    row["topic"] if row["transactions"] else "-",
+                ],
+            )
         self.clients.work("java", aborts)
         for row in rows:
             row["end"] = row["log_end"] = self.end_of(row["topic"])
@@ -110,8 +156,14 @@ class Run:
         return int(run("kcat", "-Q", "-b", self.nodes[0].address, "-t", f"{topic}:0:-1").split()[-1])
 
     def read(self, reader, rows):
-        self.work_at_speed(reader, rows, lambda row, address: ["read", address, row["topic"], self.work / f"{row['topic']}.read", row["end"]])
-        return [[line.split("\t") for line in (self.work / f"{row['topic']}.read").read_text().splitlines()] for row in rows]
+        self.work_at_speed(
+            reader,
+            rows,
+            lambda row, address: ["read", address, row["topic"], self.work / f"{row['topic']}.read", row["end"]],
+        )
+        return [
+            [line.split("\t") for line in (self.work / f"{row['topic']}.read").read_text().splitlines()] for row in rows
+        ]
 
     # ---- events: each gets its rows, and sets which records are left if some are removed ----
 
@@ -121,7 +173,9 @@ class Run:
     def compaction(self, rows):
         for row in rows:
             row["left"] = range(100, RECORDS)
-            wait_until(lambda row=row: self.cairn("consume", row["topic"]).count("\n") == RECORDS - 100, f"{row} is compacted")
+            wait_until(
+                lambda row=row: self.cairn("consume", row["topic"]).count("\n") == RECORDS - 100, f"{row} is compacted"
+            )
 
     def delete_records(self, rows):
         for row in rows:
@@ -132,7 +186,10 @@ class Run:
         for row in rows:
             self.cairn("topic", "alter", row["topic"], "--local-retention-ms", 1)
         for row in rows:
-            wait_until(lambda row=row: all(int(file.stem) == row["log_end"] for file in self.files(row["topic"])), f"{row} has left the disks")
+            wait_until(
+                lambda row=row: all(int(file.stem) == row["log_end"] for file in self.files(row["topic"])),
+                f"{row} has left the disks",
+            )
 
     def restore(self, rows, source, *flags):
         for row in rows:
@@ -163,7 +220,10 @@ class Run:
                 row["leader"] = number
             node.start_ready()
             log = self.work / f"{node.name}.log"
-            wait_until(lambda log=log, ours=ours: log.read_text().count("damaged log repaired") >= len(ours), f"{node.name} is repaired")
+            wait_until(
+                lambda log=log, ours=ours: log.read_text().count("damaged log repaired") >= len(ours),
+                f"{node.name} is repaired",
+            )
 
     def new_replica(self, rows):
         for row in rows:
@@ -189,10 +249,15 @@ class Run:
                 if "leader" in row:
                     self.cairn("cluster", "transfer", row["topic"], 0, "--to", row["leader"])
             for row, first, found in zip(rows, first_reads, self.read(reader, rows)):
-                expected = [[*first[i][:2], *WRITTEN[i], *[row["timestamps"]] * (reader == "java")] for i in row.get("left", range(RECORDS))]
+                expected = [
+                    [*first[i][:2], *WRITTEN[i], *[row["timestamps"]] * (reader == "java")]
+                    for i in row.get("left", range(RECORDS))
+                ]
                 if found != expected or min(int(record[1]) for record in first.values()) < self.began_ms:
                     wrong = next((pair for pair in zip(found, expected) if pair[0] != pair[1]), None)
-                    failures.append(f"{reader} read {len(found)} of {len(expected)} records of {row}; found and expected: {wrong}")
+                    failures.append(
+                        f"{reader} read {len(found)} of {len(expected)} records of {row}; found and expected: {wrong}"
+                    )
         return failures
 
 
@@ -203,12 +268,27 @@ def linked_lz4_of_release(cairn, clients, work):
     with Lab(cairn, work) as lab:
         node = Node(lab, "node-0", "--archive-url", f"file://{work}/archive")
         node.start_ready()
-        run(cairn, "restore", "--copy", "--from", work / "backup", "--topic", "disk", "--as", "restored", "--addr", node.address)
+        run(
+            cairn,
+            "restore",
+            "--copy",
+            "--from",
+            work / "backup",
+            "--topic",
+            "disk",
+            "--as",
+            "restored",
+            "--addr",
+            node.address,
+        )
         topics = ["disk", "archived", "restored"]
         clients.work("java", [["read", node.address, topic, work / topic, RECORDS] for topic in topics])
     expected = [f"line {i} of a batch that is larger than one block of an LZ4 frame" for i in range(RECORDS)]
-    return [f"Java read other records from `{topic}` of release 0.3" for topic in topics
-            if [line.split("\t")[3] for line in (work / topic).read_text().splitlines()] != expected]
+    return [
+        f"Java read other records from `{topic}` of release 0.3"
+        for topic in topics
+        if [line.split("\t")[3] for line in (work / topic).read_text().splitlines()] != expected
+    ]
 
 
 def main(cairn, installed, seed):

@@ -1,4 +1,5 @@
 """Chooses rows of a table so that every two values of different columns meet in a row."""
+
 import itertools
 import random
 

@@ -1,4 +1,5 @@
 """Five clients copy a topic exactly once, directly and through gateways, while each node is killed in turn."""
+
 import sys
 from collections import Counter
 from pathlib import Path
@@ -30,10 +31,12 @@ class Copier:
 
 def await_copies(copiers, count):
     for copier in copiers:
+
         def has_copied(copier=copier):
             for each in copiers:
                 each.keep_running()
             return len(set(copier.copied())) >= count
+
         try:
             wait_until(has_copied, f"{copier.topic} has copied {count} records", 300)
         except AssertionError:
@@ -43,7 +46,14 @@ def await_copies(copiers, count):
 
 def check_tool(cluster):
     def tool(*arguments):
-        return run(*JAVA, "org.apache.kafka.tools.TransactionsCommand", "--bootstrap-server", cluster.routes["direct"], *arguments)
+        return run(
+            *JAVA,
+            "org.apache.kafka.tools.TransactionsCommand",
+            "--bootstrap-server",
+            cluster.routes["direct"],
+            *arguments,
+        )
+
     assert "sarama-gateway" in tool("list")
     assert "Complete" in tool("describe", "--transactional-id", "java-direct")
     assert len(tool("describe-producers", "--topic", "java-direct", "--partition", 0).splitlines()) > 1
@@ -51,17 +61,25 @@ def check_tool(cluster):
 
 
 def main(cairn, installed, work):
-    programs = {"java": [*JAVA, "Copy"], "franz-go": [f"{installed}/go/copy", "franz-go"], "sarama": [f"{installed}/go/copy", "sarama"],
-                "confluent": [f"{installed}/python3/bin/python", Path(__file__).parent.parent / "clients/python/copy_topic.py"],
-                "kafkajs": ["node", f"{installed}/npm/copy.js"]}
+    programs = {
+        "java": [*JAVA, "Copy"],
+        "franz-go": [f"{installed}/go/copy", "franz-go"],
+        "sarama": [f"{installed}/go/copy", "sarama"],
+        "confluent": [f"{installed}/python3/bin/python", Path(__file__).parent.parent / "clients/python/copy_topic.py"],
+        "kafkajs": ["node", f"{installed}/npm/copy.js"],
+    }
     with Lab(cairn, work) as lab:
         cluster = Cluster(lab)
         cluster.cairn("topic", "create", "input", "--partitions", 2)
-        copiers = [Copier(cluster, client, command, route) for client, command in programs.items() for route in cluster.routes]
+        copiers = [
+            Copier(cluster, client, command, route) for client, command in programs.items() for route in cluster.routes
+        ]
         written = []
         for victim in [None, *cluster.nodes]:
             values = [f"value-{len(written) + i}" for i in range(RECORDS_PER_ROUND)]
-            cluster.cairn("produce", "input", "--key-separator", ":", text="".join(f"{value}:{value}\n" for value in values))
+            cluster.cairn(
+                "produce", "input", "--key-separator", ":", text="".join(f"{value}:{value}\n" for value in values)
+            )
             written += values
             if victim:  # the copiers are at work now
                 victim.stop()
@@ -70,9 +88,22 @@ def main(cairn, installed, work):
                 victim.start_ready()
             assert victim or all(copier.starts == 1 for copier in copiers), "a client has failed in a healthy cluster"
         for copier in copiers:
-            by_kcat = run("kcat", "-C", "-q", "-e", "-b", cluster.routes["gateway"], "-t", copier.topic, "-X", "fetch.wait.max.ms=20").split()
+            by_kcat = run(
+                "kcat",
+                "-C",
+                "-q",
+                "-e",
+                "-b",
+                cluster.routes["gateway"],
+                "-t",
+                copier.topic,
+                "-X",
+                "fetch.wait.max.ms=20",
+            ).split()
             for reader, found in (("cairn", copier.copied()), ("kcat", by_kcat)):
-                assert sorted(found) == sorted(written), f"{reader} reads {Counter(found) - Counter(written)} too often in {copier.topic}"
+                assert sorted(found) == sorted(written), (
+                    f"{reader} reads {Counter(found) - Counter(written)} too often in {copier.topic}"
+                )
             aborted = len(cluster.cairn("consume", copier.topic, "--isolation", "uncommitted").split()) - len(written)
             assert aborted > 0, f"{copier.topic} has aborted nothing"
             print(f"{copier.topic}: {len(written)} records once, {aborted} aborted, {copier.starts - 1} restarts")

@@ -1,4 +1,5 @@
 """Flink is killed between a checkpoint and its commit, and then a node. Restored, Flink writes each record once."""
+
 import sys
 
 from clients import run
@@ -19,6 +20,7 @@ def check_route(cluster, route):
         assert job.is_running(), job.output()
         numbers = [line for line in job.output().splitlines() if line.isdigit()]
         return numbers and list(checkpoints.glob(f"*/chk-{numbers[0]}/_metadata"))
+
     wait_until(completed, "Flink has stalled after a checkpoint", 300)
     [checkpoint] = completed()
     job.stop()

@@ -1,4 +1,5 @@
 """verdicts.py SUITE PATTERN - runs the selected tests, and compares their results with known_differences. `run` starts it."""
+
 import re
 import sys
 import time
@@ -59,14 +60,18 @@ def main():
         for name in again:
             print(f"second attempt after {results[name][0]}: {name} {results[name][1][:300]}", flush=True)
         results.update(run(again))
-    (LOGS / "results").write_text("".join(f"{verdict}\t{name}\t{reason}\n" for name, (verdict, reason) in results.items()))
+    (LOGS / "results").write_text(
+        "".join(f"{verdict}\t{name}\t{reason}\n" for name, (verdict, reason) in results.items())
+    )
 
     unexpected = [name for name in tests if not is_expected(name)]
     for name in unexpected:
         verdict, reason = results[name]
         print(f"{verdict}: {name} {'is listed in known_differences' if verdict == 'PASS' else reason}")
     passed = sum(verdict == "PASS" for verdict, _ in results.values())
-    print(f"{suite}: {len(tests)} run, {passed} passed, {len(unexpected)} unexpected, in {time.monotonic() - began:.0f} s; logs in {LOGS}")
+    print(
+        f"{suite}: {len(tests)} run, {passed} passed, {len(unexpected)} unexpected, in {time.monotonic() - began:.0f} s; logs in {LOGS}"
+    )
     sys.exit(1 if unexpected else 0)
 
 

@@ -1,4 +1,5 @@
 """The drill's ACL rules: one visitor at a time has a rule, and a planned switch never brings an earlier one back."""
+
 import itertools
 import re
 

@@ -1,4 +1,5 @@
 """The names and Kafka clients that the drill and its application share."""
+
 import time
 
 from access import kafka_settings
@@ -21,8 +22,16 @@ def administer(address, call):
 
 def read_all(address, topic):
     """The committed records, up to the first open transaction."""
-    consumer = Consumer(settings_for(address) | {"group.id": "unused", "enable.auto.commit": False,
-                                 "enable.partition.eof": True, "fetch.wait.max.ms": 10, "auto.offset.reset": "earliest"})
+    consumer = Consumer(
+        settings_for(address)
+        | {
+            "group.id": "unused",
+            "enable.auto.commit": False,
+            "enable.partition.eof": True,
+            "fetch.wait.max.ms": 10,
+            "auto.offset.reset": "earliest",
+        }
+    )
     left = set(consumer.list_topics(topic, TIMEOUT_S).topics[topic].partitions)
     assert left, f"{address} lacks {topic}"
     consumer.assign([TopicPartition(topic, partition, OFFSET_BEGINNING) for partition in left])

@@ -2,6 +2,7 @@
 
 For each record of `in`, it writes the record's id and its key's count to `out`. It aborts some transactions, and ends at SIGTERM.
 """
+
 import signal
 import sys
 import threading
@@ -20,8 +21,17 @@ producer.init_transactions(TIMEOUT_S)
 for topic in (OUTPUT, CHANGELOG):
     producer.list_topics(topic, TIMEOUT_S)
 counts = {record.key(): int(record.value()) for record in read_all(address, CHANGELOG)}
-consumer = Consumer(settings_for(address) | {"group.id": GROUP, "enable.auto.commit": False, "auto.offset.reset": "earliest",
-                             "session.timeout.ms": 6000, "heartbeat.interval.ms": 500, "fetch.wait.max.ms": 50})
+consumer = Consumer(
+    settings_for(address)
+    | {
+        "group.id": GROUP,
+        "enable.auto.commit": False,
+        "auto.offset.reset": "earliest",
+        "session.timeout.ms": 6000,
+        "heartbeat.interval.ms": 500,
+        "fetch.wait.max.ms": 50,
+    }
+)
 consumer.subscribe([INPUT])
 transactions = 0
 while not stopping.is_set():
@@ -40,6 +50,8 @@ while not stopping.is_set():
         count = counts[record.key()] = counts.get(record.key(), 0) + 1
         producer.produce(OUTPUT, f"{record.value().split()[0].decode()} {count}", record.key())
         producer.produce(CHANGELOG, str(count), record.key())
-    producer.send_offsets_to_transaction(consumer.position(consumer.assignment()), consumer.consumer_group_metadata(), TIMEOUT_S)
+    producer.send_offsets_to_transaction(
+        consumer.position(consumer.assignment()), consumer.consumer_group_metadata(), TIMEOUT_S
+    )
     producer.commit_transaction(TIMEOUT_S)
 consumer.close()

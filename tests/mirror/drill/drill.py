@@ -1,4 +1,5 @@
 """One drill: a seeded sequence of switches between sites, with the commands of the guides. See tests/mirror/drill/run."""
+
 import argparse
 import random
 import re
@@ -21,10 +22,25 @@ class Drill:
     def __init__(self, lab, seed, jars, classes):
         self.lab, self.chance, self.sites = lab, random.Random(seed), 0
         if jars:
-            self.active = Kafka(lab, jars, settings=("transaction.abort.timed.out.transaction.cleanup.interval.ms=500", "log.cleaner.backoff.ms=1000",
-                                                     "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
-                                                     "share.coordinator.state.topic.num.partitions=1"))
-            command = ["java", "-XX:TieredStopAtLevel=1", f"-Djava.io.tmpdir={lab.directory}", "-cp", f"{jars}/*:{classes}", "Counter"]
+            self.active = Kafka(
+                lab,
+                jars,
+                settings=(
+                    "transaction.abort.timed.out.transaction.cleanup.interval.ms=500",
+                    "log.cleaner.backoff.ms=1000",
+                    "share.coordinator.state.topic.replication.factor=1",
+                    "share.coordinator.state.topic.min.isr=1",
+                    "share.coordinator.state.topic.num.partitions=1",
+                ),
+            )
+            command = [
+                "java",
+                "-XX:TieredStopAtLevel=1",
+                f"-Djava.io.tmpdir={lab.directory}",
+                "-cp",
+                f"{jars}/*:{classes}",
+                "Counter",
+            ]
         else:
             self.active = self.new_site()
             command = [sys.executable, "-B", str(Path(__file__).resolve().with_name("counter.py"))]
@@ -73,7 +89,9 @@ class Drill:
         scope = ("--access", "--delete-access") if self.visitors.used and not self.has_scope else ()
         self.other.run("mirror", "run", "--once", "--from", self.active.address, *scope, *PATIENT)
         self.has_scope = True
-        for topic in set(re.findall(r"(\S+)/\d+: the mirror has deleted", self.other.attempt("mirror", "verify").stdout)):
+        for topic in set(
+            re.findall(r"(\S+)/\d+: the mirror has deleted", self.other.attempt("mirror", "verify").stdout)
+        ):
             self.other.run("topic", "delete", topic, "--yes")
             self.other.run("mirror", "run", "--once", "--from", self.active.address, *PATIENT)
         self.team.secure()

@@ -1,4 +1,5 @@
 """The team's queue. Its group starts at `latest`, so a site without its start offset would skip the waiting jobs."""
+
 import itertools
 
 from clients import TIMEOUT_S, administer, read_all, settings_for
@@ -18,7 +19,12 @@ DELIVERIES, RESET = "share.delivery.count.limit", "share.auto.offset.reset"
 
 def configure(address, name, value):
     change = ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET)
-    administer(address, lambda admin: admin.incremental_alter_configs([ConfigResource(ResourceType.GROUP, QUEUE, incremental_configs=[change])]))
+    administer(
+        address,
+        lambda admin: admin.incremental_alter_configs(
+            [ConfigResource(ResourceType.GROUP, QUEUE, incremental_configs=[change])]
+        ),
+    )
 
 
 class Mailers:
@@ -45,10 +51,17 @@ class Mailers:
         self.send(address)
         consumer, received = ShareConsumer(settings_for(address) | {"group.id": QUEUE}), set()
         consumer.subscribe([JOBS])
-        wait_until(lambda: received.update(one.value().decode() for one in consumer.poll(0.2)) or self.due <= received, "all jobs are delivered")
+        wait_until(
+            lambda: received.update(one.value().decode() for one in consumer.poll(0.2)) or self.due <= received,
+            "all jobs are delivered",
+        )
         assert all(error is None for error in consumer.commit_sync(TIMEOUT_S).values())
         consumer.close()
-        assert after_disaster or may_repeat or not received & self.done, f"accepted jobs came again: {sorted(received & self.done)}"
+        assert after_disaster or may_repeat or not received & self.done, (
+            f"accepted jobs came again: {sorted(received & self.done)}"
+        )
         self.due, self.done = set(), self.done | received
-        settings = administer(address, lambda admin: admin.describe_configs([ConfigResource(ResourceType.GROUP, QUEUE)]))[0]
+        settings = administer(
+            address, lambda admin: admin.describe_configs([ConfigResource(ResourceType.GROUP, QUEUE)])
+        )[0]
         assert settings[DELIVERIES].value == "7", "the queue has lost its settings"

@@ -1,4 +1,5 @@
 """The drill's schemas: an ID names one schema at all sites, and only a disaster loses any."""
+
 from harness import Cairn
 from schema_api import avro, line_with, register, succeed
 
@@ -9,8 +10,8 @@ class Schemas:
     def __init__(self, site):
         # Apache Kafka has no registry to return to.
         self.used = isinstance(site, Cairn)
-        self.named = {}       # every ID that a site has handed out, and its schema
-        self.due = set()      # the IDs that the active site must have
+        self.named = {}  # every ID that a site has handed out, and its schema
+        self.due = set()  # the IDs that the active site must have
         self.secured = set()  # those that must survive a disaster
         if self.used:
             site.run("topic", "create", TOPIC, "--config", "confluent.value.schema.validation=true")

@@ -1,4 +1,5 @@
 """The team that runs the drill's application. It uses only the Kafka protocol, and its results are the drill's oracle for records."""
+
 import itertools
 import signal
 from collections import Counter
@@ -36,7 +37,9 @@ MAX_CRASHES = 5  # of the application, which exits when a transaction times out 
 
 
 def limit_at(address):
-    return int(administer(address, lambda admin: admin.describe_configs([ConfigResource("topic", INPUT)]))[0][LIMIT].value)
+    return int(
+        administer(address, lambda admin: admin.describe_configs([ConfigResource("topic", INPUT)]))[0][LIMIT].value
+    )
 
 
 def partitions_at(address):
@@ -54,14 +57,25 @@ class Team:
         self.application, self.crashes, self.other_writer = None, 0, None
         self.partitions, self.limit = 2, 20_000
         self.ids = map(str, itertools.count())
-        self.results = []       # (key, id, count), as of the last check
-        self.due = Counter()    # the ids that must get a result since then
-        self.secured = set()    # those whose results must survive a disaster
+        self.results = []  # (key, id, count), as of the last check
+        self.due = Counter()  # the ids that must get a result since then
+        self.secured = set()  # those whose results must survive a disaster
         self.deleted = set()
         self.after_disaster = False
-        administer(address, lambda admin: admin.create_topics([
-            NewTopic(INPUT, self.partitions, config={LIMIT: str(self.limit)}), NewTopic(OUTPUT, 2),
-            NewTopic(CHANGELOG, 2, config={"cleanup.policy": "compact", "segment.ms": "2000", "min.cleanable.dirty.ratio": "0.01"})]))
+        administer(
+            address,
+            lambda admin: admin.create_topics(
+                [
+                    NewTopic(INPUT, self.partitions, config={LIMIT: str(self.limit)}),
+                    NewTopic(OUTPUT, 2),
+                    NewTopic(
+                        CHANGELOG,
+                        2,
+                        config={"cleanup.policy": "compact", "segment.ms": "2000", "min.cleanable.dirty.ratio": "0.01"},
+                    ),
+                ]
+            ),
+        )
 
     def start(self):
         if self.application and not self.application.is_running():
@@ -69,7 +83,9 @@ class Team:
             assert self.crashes < MAX_CRASHES, f"the application fails:\n{self.application.output()[-3000:]}"
             self.application = None
         authority = authority_of(self.address)
-        self.application = self.application or self.lab.start("application", [*self.command, self.address, *([str(authority)] if authority else [])])
+        self.application = self.application or self.lab.start(
+            "application", [*self.command, self.address, *([str(authority)] if authority else [])]
+        )
 
     def stop(self, how=signal.SIGTERM):
         if self.application:
@@ -83,23 +99,36 @@ class Team:
         errors, ids = [], []
         for partition, key in places:
             ids.append(next(self.ids))
-            producer.produce(INPUT, f"{ids[-1]} {'x' * padding}", key, partition, on_delivery=lambda error, _: errors.append(error))
+            producer.produce(
+                INPUT, f"{ids[-1]} {'x' * padding}", key, partition, on_delivery=lambda error, _: errors.append(error)
+            )
             padding = 0
         assert producer.flush(TIMEOUT_S) == 0 and not any(errors), f"inputs are rejected: {errors}"
         self.due.update(ids)
         return set(ids)
 
     def send_some(self):
-        self.send([(self.chance.randrange(self.partitions), self.chance.choice(KEYS)) for _ in range(self.chance.randrange(5, 40))])
+        self.send(
+            [
+                (self.chance.randrange(self.partitions), self.chance.choice(KEYS))
+                for _ in range(self.chance.randrange(5, 40))
+            ]
+        )
 
     def read_results(self):
-        return [(record.key().decode(), id_of(record), int(record.value().split()[1])) for record in read_all(self.address, OUTPUT)]
+        return [
+            (record.key().decode(), id_of(record), int(record.value().split()[1]))
+            for record in read_all(self.address, OUTPUT)
+        ]
 
     def check(self):
         """Lets the application process all inputs, and judges its results."""
         self.start()
         last = self.send(itertools.product(range(self.partitions), KEYS), padding=self.limit - 2000)
-        wait_until(lambda: self.start() or last <= {result[1] for result in self.read_results()}, "the last inputs have results")
+        wait_until(
+            lambda: self.start() or last <= {result[1] for result in self.read_results()},
+            "the last inputs have results",
+        )
         results, inputs = self.read_results(), read_all(self.address, INPUT)
         if self.after_disaster:
             lacking = (self.secured | set(map(id_of, inputs))) - {result[1] for result in results}
@@ -116,7 +145,9 @@ class Team:
             before = {key: count for key, _, count in self.results}
             for key in KEYS:
                 counts = sorted(count - before.get(key, 0) for one, _, count in added if one == key)
-                assert counts == list(range(1, len(counts) + 1)), f"the count of {key} was {before.get(key)}, and rose by {counts}"
+                assert counts == list(range(1, len(counts) + 1)), (
+                    f"the count of {key} was {before.get(key)}, and rose by {counts}"
+                )
             revived = self.deleted & set(map(id_of, inputs))
             assert not revived, f"deleted inputs are back: {sorted(revived)}"
         self.results, self.due, self.after_disaster = results, Counter(), False
@@ -135,7 +166,9 @@ class Team:
 
     def open_transaction(self, seconds):
         """Another writer leaves a transaction open among the results."""
-        self.other_writer = Producer(settings_for(self.address) | {"transactional.id": "other", "transaction.timeout.ms": seconds * 1000})
+        self.other_writer = Producer(
+            settings_for(self.address) | {"transactional.id": "other", "transaction.timeout.ms": seconds * 1000}
+        )
         self.other_writer.init_transactions(TIMEOUT_S)
         self.other_writer.list_topics(OUTPUT, TIMEOUT_S)
         self.other_writer.begin_transaction()
@@ -149,8 +182,14 @@ class Team:
 
         def has_passed():
             self.start()
-            group = administer(self.address, lambda admin: admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(GROUP)]))[0]
-            return set(ends) <= {one.partition for one in group.topic_partitions if one.topic == INPUT and one.offset > ends.get(one.partition, 0)}
+            group = administer(
+                self.address, lambda admin: admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(GROUP)])
+            )[0]
+            return set(ends) <= {
+                one.partition
+                for one in group.topic_partitions
+                if one.topic == INPUT and one.offset > ends.get(one.partition, 0)
+            }
 
         wait_until(has_passed, "the group has committed all inputs")
 
@@ -168,7 +207,10 @@ class Team:
 
         def is_reset():
             try:
-                group = administer(self.address, lambda admin: admin.alter_consumer_group_offsets([ConsumerGroupTopicPartitions(GROUP, [place])]))[0]
+                group = administer(
+                    self.address,
+                    lambda admin: admin.alter_consumer_group_offsets([ConsumerGroupTopicPartitions(GROUP, [place])]),
+                )[0]
             except KafkaException:
                 return False
             return not group.topic_partitions[0].error
@@ -193,5 +235,10 @@ class Team:
         self.limit += 10_000
         change = ConfigEntry(LIMIT, str(self.limit), incremental_operation=AlterConfigOpType.SET)
         for address in (*also, self.address):
-            administer(address, lambda admin: admin.incremental_alter_configs([ConfigResource("topic", INPUT, incremental_configs=[change])]))
+            administer(
+                address,
+                lambda admin: admin.incremental_alter_configs(
+                    [ConfigResource("topic", INPUT, incremental_configs=[change])]
+                ),
+            )
             wait_until(lambda address=address: limit_at(address) == self.limit, "the limit applies")

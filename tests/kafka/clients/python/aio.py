@@ -1,4 +1,5 @@
 """aiokafka."""
+
 import asyncio
 import sys
 
@@ -7,22 +8,33 @@ from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
 
 
 async def produce(address, topic):
-    async with AIOKafkaProducer(bootstrap_servers=address, **common.LOGIN, enable_idempotence=True, compression_type="snappy") as producer:
-        sent = [await producer.send(topic, value, key, partition, time_ms, headers)
-                for partition, time_ms, key, value, headers in common.records()]
+    async with AIOKafkaProducer(
+        bootstrap_servers=address, **common.LOGIN, enable_idempotence=True, compression_type="snappy"
+    ) as producer:
+        sent = [
+            await producer.send(topic, value, key, partition, time_ms, headers)
+            for partition, time_ms, key, value, headers in common.records()
+        ]
         await asyncio.gather(*sent)
 
 
 async def ways(address, topic):
-    for way, settings in {"default": {}, "acks=0": {"acks": 0}, "acks=1": {"acks": 1}, "acks=all": {"acks": "all"},
-                          "idempotent": {"enable_idempotence": True}}.items():
+    for way, settings in {
+        "default": {},
+        "acks=0": {"acks": 0},
+        "acks=1": {"acks": 1},
+        "acks=all": {"acks": "all"},
+        "idempotent": {"enable_idempotence": True},
+    }.items():
         async with AIOKafkaProducer(bootstrap_servers=address, **common.LOGIN, **settings) as producer:
             await producer.send_and_wait(topic, way.encode())
         print(way)
 
 
 async def consume(address, topic):
-    consumer = AIOKafkaConsumer(bootstrap_servers=address, **common.LOGIN, auto_offset_reset="none", enable_auto_commit=False)
+    consumer = AIOKafkaConsumer(
+        bootstrap_servers=address, **common.LOGIN, auto_offset_reset="none", enable_auto_commit=False
+    )
     partitions = [TopicPartition(topic, partition) for partition in range(common.PARTITIONS)]
     consumer.assign(partitions)
     async with consumer:

@@ -1,4 +1,5 @@
 """Members of a group whose coordinator assigns the partitions: confluent-kafka with group.protocol=consumer."""
+
 import sys
 
 import common
@@ -9,8 +10,15 @@ read = {}
 
 
 def member():
-    one = Consumer({"bootstrap.servers": address, "group.id": "assigned", "group.protocol": "consumer",
-                    "auto.offset.reset": "earliest", "enable.auto.commit": False})
+    one = Consumer(
+        {
+            "bootstrap.servers": address,
+            "group.id": "assigned",
+            "group.protocol": "consumer",
+            "auto.offset.reset": "earliest",
+            "enable.auto.commit": False,
+        }
+    )
     one.subscribe([topic])
     return one
 

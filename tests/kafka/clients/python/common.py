@@ -7,10 +7,24 @@ PARTITIONS = 3
 
 _LOGIN = os.environ.get("KAFKA_LOGIN", "").split(" ")
 # Settings of a login, as aiokafka and kafka-python call them, and as librdkafka does.
-LOGIN = dict(zip(("sasl_mechanism", "sasl_plain_username", "sasl_plain_password"), _LOGIN),
-             security_protocol="SASL_PLAINTEXT") if len(_LOGIN) == 3 else {}
-RDKAFKA_LOGIN = {"security.protocol": "sasl_plaintext", "sasl.mechanisms": _LOGIN[0], "sasl.username": _LOGIN[1],
-                 "sasl.password": _LOGIN[2]} if len(_LOGIN) == 3 else {}
+LOGIN = (
+    dict(
+        zip(("sasl_mechanism", "sasl_plain_username", "sasl_plain_password"), _LOGIN),
+        security_protocol="SASL_PLAINTEXT",
+    )
+    if len(_LOGIN) == 3
+    else {}
+)
+RDKAFKA_LOGIN = (
+    {
+        "security.protocol": "sasl_plaintext",
+        "sasl.mechanisms": _LOGIN[0],
+        "sasl.username": _LOGIN[1],
+        "sasl.password": _LOGIN[2],
+    }
+    if len(_LOGIN) == 3
+    else {}
+)
 
 
 def records():

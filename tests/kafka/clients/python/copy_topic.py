@@ -1,4 +1,5 @@
 """Copies a topic exactly once with confluent-kafka; ../README.md says how."""
+
 import signal
 import sys
 
@@ -11,8 +12,15 @@ address, source, target = sys.argv[1:]
 recovery = {} if "," in address else {"metadata.recovery.strategy": "none"}
 producer = Producer({"bootstrap.servers": address, "transactional.id": target} | recovery)
 producer.init_transactions(TIMEOUT_S)
-consumer = Consumer({"bootstrap.servers": address, "group.id": target, "auto.offset.reset": "earliest", "enable.auto.commit": False,
-                     "session.timeout.ms": 6000})
+consumer = Consumer(
+    {
+        "bootstrap.servers": address,
+        "group.id": target,
+        "auto.offset.reset": "earliest",
+        "enable.auto.commit": False,
+        "session.timeout.ms": 6000,
+    }
+)
 consumer.subscribe([source])
 while True:
     signal.alarm(TIMEOUT_S + 15)  # a watchdog, because send_offsets_to_transaction can ignore its timeout
@@ -26,6 +34,8 @@ while True:
     producer.begin_transaction()
     for record in records:
         producer.produce(target, record.value(), record.value())
-    offsets = {record.partition(): TopicPartition(source, record.partition(), record.offset() + 1) for record in records}
+    offsets = {
+        record.partition(): TopicPartition(source, record.partition(), record.offset() + 1) for record in records
+    }
     producer.send_offsets_to_transaction(list(offsets.values()), consumer.consumer_group_metadata(), TIMEOUT_S)
     producer.commit_transaction(TIMEOUT_S)
