@@ -225,15 +225,24 @@ TEST_F(DutyReportTest, ANodeThatAnswersButReportsNothingIsNamed) {
   EXPECT_TRUE(RunUntil([&] { return !Says(asked, "duties"); })) << WhatIsSaidBy(asked);
 }
 
-TEST_F(DutyReportTest, ARepairThatFindsNoIntactCopyIsNamed) {
+TEST_F(DutyReportTest, ARepairThatKeepsFailingIsNamedUntilItSucceeds) {
   ASSERT_NO_FATAL_FAILURE(Create("t", 1));
   ASSERT_NO_FATAL_FAILURE(Fill("t", 15));
-  for (size_t at = 0; at < cluster_.size(); ++at) {
-    ASSERT_TRUE(cluster_.machine(at).Rot(Machine::Rotting::kFirstEntry, "/t~"));
-    cluster_.machine(at).Crash(false);
-  }
-  for (size_t at = 0; at < cluster_.size(); ++at) cluster_.machine(at).Boot();
+  Machine& rotten = cluster_.machine(2);
+  const auto restart = [&] {
+    rotten.Crash(false);
+    rotten.Boot();
+    world_.fabric.RunFor(5 * kSecond);
+  };
+  restart();  // otherwise the journal would still have the entry
+  rotten.SetLastingFault({{env::SimOp::kWrite, "/repair/"}});
+  ASSERT_TRUE(rotten.Rot(Machine::Rotting::kFirstEntry, "/t~"));
+  restart();
+  ASSERT_TRUE(rotten.RotRemains());
   EXPECT_TRUE(RunLonger([&] { return Says(0, "duty \"repair\""); })) << WhatIsSaidBy(0);
+
+  rotten.SetLastingFault(std::nullopt);
+  EXPECT_TRUE(RunLonger([&] { return !rotten.RotRemains() && !Says(0, "duty"); }));
 }
 
 TEST_F(DutyReportTest, FilesThatCannotBeRemovedStayADutyAfterARestart) {
