@@ -14,6 +14,9 @@ namespace {
 
 // Far beyond the longest delay, and small enough for sums.
 constexpr double kLatestDeliveryMs = 0x1p61;
+// As milliseconds, these are in early 1970. As seconds, they are the years 2001 to 2286.
+constexpr double kFirstLikelySeconds = 1e9;
+constexpr double kEndOfLikelySeconds = 1e10;
 // Bounds the work for a header that is no time.
 constexpr size_t kMaxDeliveryTimeBytes = 128;
 
@@ -21,6 +24,8 @@ std::optional<double> ReadMilliseconds(std::string_view text) {
   double time_ms = 0;
   const bool is_decimal = text.find_first_not_of("+-.0123456789Ee") == std::string_view::npos;
   if (!is_decimal || !absl::SimpleAtod(base::AbslView(text), &time_ms)) return std::nullopt;
+  const bool is_in_seconds = time_ms >= kFirstLikelySeconds && time_ms < kEndOfLikelySeconds;
+  if (is_in_seconds) return std::nullopt;
   return time_ms;
 }
 

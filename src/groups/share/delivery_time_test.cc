@@ -25,8 +25,9 @@ TEST(DeliveryTimeTest, IsNeverEarly) {
 }
 
 TEST(DeliveryTimeTest, GuessesNoTimeZoneOrUnit) {
-  for (const char* text : {"", "soon", "nan", "inf", "0x10", "1h", "2026-11-22",
-                           "2026-11-22T10:00:00", "infinite-future"}) {
+  for (const char* text :
+       {"", "soon", "nan", "inf", "0x10", "1h", "2026-11-22", "2026-11-22T10:00:00",
+        "infinite-future", "1795341600", "1795341600.5"}) {
     EXPECT_EQ(ParseDeliveryTime(text), std::nullopt) << text;
   }
 }
