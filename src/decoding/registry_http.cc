@@ -92,7 +92,15 @@ absl::StatusOr<std::string> GetFromRegistry(const RegistryOptions& options, cons
   }
   const long status = answer->status;
   if (status == 200) return std::move(answer->body);
-  if (status == 404) return absl::NotFoundError(base::StrCat("the registry does not have ", path));
+  if (status == 404) {
+    // A proxy without a route sends 404, too. Older registries have no route for GUIDs.
+    const bool is_from_registry =
+        base::ParseJson(answer->body).contains("error_code") || path.starts_with("/schemas/guids/");
+    if (is_from_registry)
+      return absl::NotFoundError(base::StrCat("the registry does not have ", path));
+    return absl::UnavailableError(
+        "HTTP 404 came without a registry's error code; check --schema-registry-url");
+  }
   if (status == 401 || status == 403) {
     return absl::PermissionDeniedError(base::StrCat("the registry denied access (HTTP ", status,
                                                     "); check --schema-registry-credentials-file"));
