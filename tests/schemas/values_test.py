@@ -471,6 +471,25 @@ class EncodingTest(ValuesCase):
             [old + b"*", b"", old + b"*", old + b"*", new + b"\2"],
         )
 
+    def test_an_edit_that_would_be_ignored_is_refused(self):
+        key, value = (self.register(f"edited-{part}", avro(f"edited {part}")) + b"*" for part in ("key", "value"))
+        (line,) = self.dump(self.topic("edited", stored(key=key, value=value)))
+        by_key = ("--key-schema", "edited-key")
+        for edit, flags, saying in (
+            ({"key_json": '{"n":1}'}, ("--encode",), "pass --key-schema"),
+            ({"value_json": '{"n":1}'}, by_key, "pass --encode"),
+            ({"value": '{"n":1}'}, ("--encode",), "remove one of them"),
+            ({"key": '{"n":1}'}, by_key, "remove one of them"),
+        ):
+            self.cairn.fails("produce", "edited", "--jsonl", *flags, stdin=jsonl([line | edit]), saying=saying)
+        for flags in (("--encode",), by_key):
+            self.assertEqual(self.produce("edited", jsonl([line]), "--jsonl", *flags), [value])
+
+    def test_plain_output_says_that_it_omits_the_branch_of_a_union(self):
+        prefix = self.register("wide-value", '["int", "long"]')
+        self.topic("wide", stored(value=prefix + b"\2\2"))
+        self.assertIn("which branch", self.cairn.attempt("consume", "wide", "--decode").stderr)
+
     def test_a_tombstone_has_the_stored_key(self):
         key = self.register("deleted-key", avro("deleted")) + b"*"
         self.register("deleted-value", '"string"')
@@ -518,7 +537,7 @@ class Registry(BaseHTTPRequestHandler):
     """Has one schema under all IDs, unless its server is down."""
 
     def do_GET(self):
-        self.send_response(503 if self.server.is_down else 200)
+        self.send_response(self.server.outage if self.server.is_down else 200)
         self.end_headers()
         self.wfile.write(json.dumps({"schema": avro("any")}).encode())
 
@@ -527,9 +546,9 @@ class Registry(BaseHTTPRequestHandler):
 
 
 class OutageTest(ValuesCase):
-    def registry(self):
+    def registry(self, outage=503):
         server = self.enterContext(HTTPServer(("127.0.0.1", 0), Registry))
-        server.is_down = True
+        server.is_down, server.outage = True, outage
         threading.Thread(target=server.serve_forever).start()
         self.addCleanup(server.shutdown)
         return server, ("--schema-registry-url", f"http://127.0.0.1:{server.server_port}", "--timeout", "1")
@@ -562,6 +581,11 @@ class OutageTest(ValuesCase):
         self.assertEqual(
             self.cairn.run("consume", "filtered", *flags, "--field", "n", "--group", "readers"), '{"n":21}\n'
         )
+
+    def test_the_404_of_a_proxy_is_an_outage(self):
+        _, flags = self.registry(outage=404)
+        self.topic("proxied", stored(value=value_with(7)))
+        self.cairn.fails("consume", "proxied", *flags, "--field", "n", saying="cannot fetch the registry schema 7")
 
     def test_a_worker_waits_for_the_registry_and_uses_up_no_delivery(self):
         server, flags = self.registry()

@@ -249,6 +249,12 @@ absl::Status JsonRecord::Parse(std::string_view line, EncodedParts encoded) {
   CAIRN_RETURN_IF_ERROR(TakePart(object, line, "key", encoded.key, key_, decoded_.key));
   CAIRN_RETURN_IF_ERROR(
       TakePart(object, line, kcat ? "payload" : "value", encoded.value, value_, decoded_.value));
+  // The encoder checks that the other part has not been edited.
+  if (encoded.value && !encoded.key) {
+    CAIRN_ASSIGN_OR_RETURN(decoded_.key, ReadDecodedFields(object, line, "key"));
+  } else if (encoded.key && !encoded.value) {
+    CAIRN_ASSIGN_OR_RETURN(decoded_.value, ReadDecodedFields(object, line, "value"));
+  }
   owned_headers_.clear();
   const auto headers = object.find("headers");
   if (headers != object.end() && !headers->is_null()) {

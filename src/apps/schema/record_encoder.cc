@@ -93,6 +93,26 @@ bool IsUnedited(const DecodedFields& given, const decoding::DecodedRecord& store
          (given.branches.empty() || is_same(given.branches, stored.branches));
 }
 
+// For a key or value that no schema will encode, and that therefore keeps its bytes.
+absl::Status CheckNoEditIsIgnored(std::string_view what, const DecodedFields& given,
+                                  const decoding::DecodedRecord& stored) {
+  if (stored.json.empty() || IsUnedited(given, stored)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      base::StrCat("\"", what, "_json\" differs from the bytes of the ", what, "; pass ",
+                   what == "key" ? "--key-schema" : "--encode", " to encode it, or remove it"));
+}
+
+// Stored bytes are no JSON document, so such a text is an edit that `given` would override.
+absl::Status CheckOnlyOneJson(std::string_view what, std::optional<std::string_view> data,
+                              const DecodedFields& given) {
+  if (!given.json || !data) return absl::OkStatus();
+  const bool is_document = decoding::CheckSchemaJson(*data).ok() &&
+                           data->find_first_of("{[\"") == data->find_first_not_of(" \t");
+  if (!is_document || SortedJson(*data) == SortedJson(*given.json)) return absl::OkStatus();
+  return absl::InvalidArgumentError(base::StrCat(
+      "both \"", what, "\" and \"", what, "_json\" have JSON to encode; remove one of them"));
+}
+
 // `what` is "key" or "value". The flag's name may lack the package.
 absl::Status CheckSameMessage(std::string_view what, const ChosenSchema& chosen,
                               const DecodedFields& given) {
@@ -165,7 +185,12 @@ absl::StatusOr<RecordEncoder> RecordEncoder::Create(const std::shared_ptr<Client
 
 absl::StatusOr<std::optional<std::string>> RecordEncoder::EncodeKey(
     const Record& record, const DecodedFields& given) const {
-  if (key_.schema == nullptr) return std::nullopt;
+  if (key_.schema == nullptr) {
+    if (!given.json) return std::nullopt;
+    CAIRN_RETURN_IF_ERROR(OnlyOutage(decoder_->FetchKeySchema(record)));
+    CAIRN_RETURN_IF_ERROR(CheckNoEditIsIgnored("key", given, decoder_->KeyOf(record)));
+    return std::nullopt;
+  }
   CAIRN_RETURN_IF_ERROR(CheckSameMessage("key", key_, given));
   const bool is_final =
       !record.key || record.key->empty() || !base::SchemaTag::Read(*record.key).empty();
@@ -176,6 +201,7 @@ absl::StatusOr<std::optional<std::string>> RecordEncoder::EncodeKey(
   // Other bytes, even with a newer ID, would be another key to partitioning and compaction.
   if (given.json ? IsUnedited(given, stored) : !stored.json.empty()) return std::nullopt;
   if (given.json) {
+    if (stored.json.empty()) CAIRN_RETURN_IF_ERROR(CheckOnlyOneJson("key", record.key, given));
     CAIRN_RETURN_IF_ERROR(CheckSameMeaning(
         "key", key_, StoredTagOf(record, base::kKeySchemaHeader, record.key), stored));
     return EncodeJson("key", key_, *given.json, given, stored);
@@ -192,6 +218,10 @@ absl::StatusOr<std::optional<std::string>> RecordEncoder::EncodeKey(
 
 absl::StatusOr<std::optional<std::string>> RecordEncoder::EncodeValue(
     const Record& record, const DecodedFields& given) const {
+  if (value_.schema == nullptr && given.json) {
+    CAIRN_RETURN_IF_ERROR(OnlyOutage(decoder_->FetchValueSchema(record)));
+    CAIRN_RETURN_IF_ERROR(CheckNoEditIsIgnored("value", given, decoder_->ValueOf(record)));
+  }
   if (value_.schema == nullptr || (!record.value && !given.json)) return std::nullopt;
   CAIRN_RETURN_IF_ERROR(CheckSameMessage("value", value_, given));
   if (!given.json && record.value->empty())
@@ -200,6 +230,7 @@ absl::StatusOr<std::optional<std::string>> RecordEncoder::EncodeValue(
 
   CAIRN_RETURN_IF_ERROR(OnlyOutage(decoder_->FetchValueSchema(record)));
   const decoding::DecodedRecord stored = decoder_->ValueOf(record);
+  if (stored.json.empty()) CAIRN_RETURN_IF_ERROR(CheckOnlyOneJson("value", record.value, given));
   const bool has_schema = IsUnedited(given, stored) &&
                           !HasSchemaHeader(record, base::kValueSchemaHeader) &&
                           base::SchemaTag::Read(*record.value) ==
