@@ -36,7 +36,6 @@ if(CAIRN_WITH_GRPC)
     add_library(yaml-cpp ALIAS yaml-cpp::yaml-cpp)
   endif()
   find_package(CLI11 REQUIRED CONFIG)
-  pkg_check_modules(libarchive REQUIRED IMPORTED_TARGET libarchive)
   pkg_check_modules(rdkafka REQUIRED IMPORTED_TARGET rdkafka)
 endif()
 

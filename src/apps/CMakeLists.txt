@@ -27,7 +27,7 @@ cairn_layer(apps EXCEPTIONS
        commands/cluster_health.cc commands/cluster_init.cc mirror/standby_view.cc mirror/stored_scope.cc
        config_sections.cc examples.cc spellings.cc
   DEPENDS cairn::server cairn::client_tools cairn::sim cairn::backup cairn::mirror cairn::archive cairn::security cairn::json absl::time absl::strings
-          CLI11::CLI11 PkgConfig::libarchive PkgConfig::rdkafka)
+          CLI11::CLI11 PkgConfig::zlib PkgConfig::rdkafka)
 
 add_executable(cairn main.cc)
 target_link_libraries(cairn PRIVATE cairn::apps)

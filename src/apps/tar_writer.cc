@@ -1,14 +1,16 @@
 #include "apps/tar_writer.h"
 
-#include <archive.h>
-#include <archive_entry.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <zlib.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <utility>
 
+#include "absl/strings/str_format.h"
+#include "base/status_macros.h"
 #include "base/strings.h"
 
 namespace cairn::apps {
@@ -16,72 +18,44 @@ namespace {
 
 constexpr mode_t kOwnerOnly = 0600;
 
-}  // namespace
+// The format is "pax" of POSIX.1-2008: ustar, with an extended header for a long name.
+constexpr size_t kTarBlockBytes = 512;
+constexpr size_t kTarNameBytes = 100;
+constexpr int64_t kMaxTarNumber = 077'777'777'777;  // of a size or a time
+constexpr char kTarRegularFile = '0';
+constexpr char kTarExtendedHeader = 'x';
 
-// Writes POSIX tar (ustar, or pax where ustar is not enough) in gzip, through libarchive.
-class TarWriter::Impl {
- public:
-  Impl(std::string file, int fd) : file_(std::move(file)), fd_(fd) {}
-  ~Impl() {
-    writer_.reset();  // writes to the descriptor
-    if (fd_ < 0) return;
-    close(fd_);
-    unlink(file_.c_str());
-  }
+std::string TarHeader(std::string_view name, char type, size_t size_bytes, int64_t time_s) {
+  constexpr size_t kModeAt = 100;
+  constexpr size_t kChecksumAt = 148;
+  constexpr size_t kMagicAt = 257;
 
-  absl::Status Open() {
-    if (writer_ == nullptr) return absl::ResourceExhaustedError("out of memory for the archive");
-    if (archive_write_add_filter_gzip(writer_.get()) != ARCHIVE_OK ||
-        archive_write_set_format_pax_restricted(writer_.get()) != ARCHIVE_OK ||
-        archive_write_open_fd(writer_.get(), fd_) != ARCHIVE_OK) {
-      return Failed();
-    }
-    return absl::OkStatus();
-  }
-
-  absl::Status Add(const std::string& name, std::string_view contents, int64_t time_s) {
-    const std::unique_ptr<archive_entry, Free> entry(archive_entry_new());
-    archive_entry_set_pathname(entry.get(), name.c_str());
-    archive_entry_set_filetype(entry.get(), AE_IFREG);
-    archive_entry_set_perm(entry.get(), kOwnerOnly);
-    archive_entry_set_size(entry.get(), static_cast<la_int64_t>(contents.size()));
-    archive_entry_set_mtime(entry.get(), time_s, 0);
-    if (archive_write_header(writer_.get(), entry.get()) != ARCHIVE_OK) return Failed();
-    while (!contents.empty()) {
-      const la_ssize_t wrote = archive_write_data(writer_.get(), contents.data(), contents.size());
-      if (wrote <= 0) return Failed();
-      contents.remove_prefix(static_cast<size_t>(wrote));
-    }
-    return absl::OkStatus();
-  }
-
-  absl::Status Finish() {
-    if (archive_write_close(writer_.get()) != ARCHIVE_OK) return Failed();
-    writer_.reset();
-    if (close(std::exchange(fd_, -1)) != 0) {
-      const int error = errno;
-      unlink(file_.c_str());
-      return absl::ErrnoToStatus(error, base::StrCat("cannot write '", file_, "'"));
-    }
-    return absl::OkStatus();
-  }
-
- private:
-  struct Free {
-    void operator()(::archive* writer) const { archive_write_free(writer); }
-    void operator()(archive_entry* entry) const { archive_entry_free(entry); }
+  std::string header(kTarBlockBytes, '\0');
+  const auto put = [&header](size_t at, std::string_view text) {
+    header.replace(at, text.size(), text);
   };
+  put(0, name.substr(0, kTarNameBytes));
+  // The mode, owner, group, size and time. The checksum counts its own field as spaces.
+  put(kModeAt, absl::StrFormat("%07o %07o %07o %011o %011o %8s%c", kOwnerOnly, 0, 0, size_bytes,
+                               time_s, "", type));
+  put(kMagicAt, "ustar");
+  put(kMagicAt + sizeof("ustar"), "00");
 
-  absl::Status Failed() const {
-    const char* text = archive_error_string(writer_.get());
-    return absl::UnavailableError(
-        base::StrCat("cannot write '", file_, "': ", text == nullptr ? "no reason given" : text));
-  }
+  unsigned checksum = 0;
+  for (const char byte : header) checksum += static_cast<unsigned char>(byte);
+  put(kChecksumAt, absl::StrFormat("%06o", checksum) + '\0');
+  return header;
+}
 
-  const std::string file_;
-  int fd_;
-  std::unique_ptr<::archive, Free> writer_{archive_write_new()};
-};
+// The record begins with its own length, which includes the digits of that length.
+std::string PaxPathRecord(std::string_view name) {
+  const std::string rest = base::StrCat(" path=", name, "\n");
+  size_t length = rest.size();
+  while (length != rest.size() + std::to_string(length).size()) ++length;
+  return base::StrCat(length, rest);
+}
+
+}  // namespace
 
 absl::StatusOr<std::unique_ptr<TarWriter>> TarWriter::Create(const std::string& file,
                                                              Existing existing) {
@@ -94,17 +68,56 @@ absl::StatusOr<std::unique_ptr<TarWriter>> TarWriter::Create(const std::string& 
     return absl::AlreadyExistsError(base::StrCat("file '", file, "' already exists"));
   }
   if (fd < 0) return absl::ErrnoToStatus(errno, base::StrCat("cannot create '", file, "'"));
-  auto impl = std::make_unique<Impl>(file, fd);
-  if (absl::Status opened = impl->Open(); !opened.ok()) return opened;
-  return std::unique_ptr<TarWriter>(new TarWriter(std::move(impl)));
+
+  std::unique_ptr<TarWriter> writer(new TarWriter(file, gzdopen(fd, "wb")));
+  if (writer->gzip_ != nullptr) return writer;
+  close(fd);
+  return absl::ResourceExhaustedError("out of memory for the archive");
 }
 
-TarWriter::TarWriter(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
-TarWriter::~TarWriter() = default;
+TarWriter::TarWriter(std::string file, gzFile_s* gzip) : file_(std::move(file)), gzip_(gzip) {}
+
+TarWriter::~TarWriter() {
+  if (is_finished_) return;
+  if (gzip_ != nullptr) gzclose(gzip_);  // its contents no longer matter
+  unlink(file_.c_str());
+}
 
 absl::Status TarWriter::Add(const std::string& name, std::string_view contents, int64_t time_s) {
-  return impl_->Add(name, contents, time_s);
+  if (std::ssize(contents) > kMaxTarNumber) {
+    return absl::InvalidArgumentError(base::StrCat("'", name, "' is too large for a tar file"));
+  }
+  time_s = std::clamp<int64_t>(time_s, 0, kMaxTarNumber);
+
+  if (name.size() > kTarNameBytes) {
+    const std::string record = PaxPathRecord(name);
+    CAIRN_RETURN_IF_ERROR(WriteBlocks(TarHeader(name, kTarExtendedHeader, record.size(), time_s)));
+    CAIRN_RETURN_IF_ERROR(WriteBlocks(record));
+  }
+  CAIRN_RETURN_IF_ERROR(WriteBlocks(TarHeader(name, kTarRegularFile, contents.size(), time_s)));
+  return WriteBlocks(contents);
 }
-absl::Status TarWriter::Finish() { return impl_->Finish(); }
+
+absl::Status TarWriter::Finish() {
+  CAIRN_RETURN_IF_ERROR(WriteBlocks(std::string(2 * kTarBlockBytes, '\0')));
+  if (gzclose(std::exchange(gzip_, nullptr)) != Z_OK) return WriteError();
+  is_finished_ = true;
+  return absl::OkStatus();
+}
+
+absl::Status TarWriter::WriteBlocks(std::string_view bytes) {
+  const std::string padding((kTarBlockBytes - bytes.size() % kTarBlockBytes) % kTarBlockBytes, 0);
+  for (const std::string_view part : {bytes, std::string_view(padding)}) {
+    if (gzfwrite(part.data(), 1, part.size(), gzip_) != part.size()) return WriteError();
+  }
+  return absl::OkStatus();
+}
+
+absl::Status TarWriter::WriteError() const {
+  // zlib leaves the error of its system call, or of malloc, in errno.
+  const int error = errno != 0 ? errno : EIO;
+  return absl::UnavailableError(
+      absl::ErrnoToStatus(error, base::StrCat("cannot write '", file_, "'")).message());
+}
 
 }  // namespace cairn::apps

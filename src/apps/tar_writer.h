@@ -9,6 +9,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 
+struct gzFile_s;
+
 namespace cairn::apps {
 
 // Thread-compatible. Blocking.
@@ -22,17 +24,24 @@ class TarWriter {
                                                            Existing existing);
   // Removes an unfinished file.
   ~TarWriter();
+  TarWriter(const TarWriter&) = delete;
+  TarWriter& operator=(const TarWriter&) = delete;
 
-  // `name` is a relative path in the archive, `time_s` is since the Unix epoch. Errors: those of
-  // the file system and of the library.
+  // `name` is a relative path in the archive, `time_s` is since the Unix epoch. Errors:
+  // UNAVAILABLE if the file cannot be written; INVALID_ARGUMENT for 8 GiB or more.
   absl::Status Add(const std::string& name, std::string_view contents, int64_t time_s);
   // Completes the file.
   absl::Status Finish();
 
  private:
-  class Impl;
-  explicit TarWriter(std::unique_ptr<Impl> impl);
-  std::unique_ptr<Impl> impl_;
+  TarWriter(std::string file, gzFile_s* gzip);
+  // Fills the last block with zeros.
+  absl::Status WriteBlocks(std::string_view bytes);
+  absl::Status WriteError() const;
+
+  const std::string file_;
+  gzFile_s* gzip_;  // null once it is closed
+  bool is_finished_ = false;
 };
 
 }  // namespace cairn::apps

@@ -10,6 +10,8 @@
 #include <fstream>
 #include <string>
 
+#include "base/status_testing.h"
+#include "base/strings.h"
 #include "env/temporary_directory_testing.h"
 
 namespace cairn::apps {
@@ -43,6 +45,29 @@ TEST_F(TarWriterTest, TarReadsWhatWasAdded) {
             "top/one\ntop/" + std::string(300, 'n') + "\ntop/empty\n");
   EXPECT_EQ(OutputOf("tar -xOzf " + file_ + " top/one"), "first\n");
   EXPECT_EQ(OutputOf("tar -xOzf " + file_ + " top/" + std::string(300, 'n')), large);
+}
+
+// The lengths are around those at which a name needs an extended header, and its record a digit
+// more.
+TEST_F(TarWriterTest, GnuTarAndPythonReadEachNameSizeAndTime) {
+  auto archive = TarWriter::Create(file_, Existing::kKeep);
+  ASSERT_OK(archive.status());
+  std::string names;
+  std::string details;
+  for (const size_t length : {99U, 100U, 101U, 511U, 512U, 513U, 989U, 990U, 991U}) {
+    const std::string name(length, 'n');
+    ASSERT_OK((*archive)->Add(name, name, 1'800'000'000));
+    names += name + "\n";
+    details += base::StrCat(length, " ", length, " 1800000000 0o600\n");
+  }
+  ASSERT_OK((*archive)->Finish());
+
+  EXPECT_EQ(OutputOf("tar -tzf " + file_ + " 2>&1"), names);
+  EXPECT_EQ(OutputOf("python3 -c 'import sys, tarfile\n"
+                     "for m in tarfile.open(sys.argv[1]):"
+                     " print(len(m.name), m.size, m.mtime, oct(m.mode))' " +
+                     file_),
+            details);
 }
 
 TEST_F(TarWriterTest, IsForItsOwnerAloneAndReplacesNothingUnasked) {
