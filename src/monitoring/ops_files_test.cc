@@ -13,6 +13,7 @@
 #include <string>
 
 #include "env/temporary_directory_testing.h"
+#include "telemetry/duties.h"
 #include "telemetry/metric_table.h"
 
 namespace cairn::monitoring {
@@ -109,6 +110,11 @@ TEST(OpsFilesTest, WhatTheRunbookQuotesIsWhatTheProgramSays) {
   }
   std::ifstream page(SOURCE_DIRECTORY "/src/console/page/overview.js");
   program.append(std::istreambuf_iterator<char>(page), {});
+  // The table of duties composes these messages.
+  for (size_t duty = 0; duty < telemetry::kDutyCount; ++duty) {
+    const std::string name(telemetry::NameOf(static_cast<telemetry::Duty>(duty)));
+    program += "background duty \"" + name + "\"";
+  }
   const std::string runbook = ReadOpsFile("runbook.md");
   const std::regex told("\n\\*\\*Messages:\\*\\*([^\n]*)");
   const std::regex quoted("`([^`]+)`");

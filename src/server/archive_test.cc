@@ -31,7 +31,9 @@ class ServerArchiveTest : public ServerFixture {
     SetDeadline(context);
     cairn::v1::ExplainClusterResponse response;
     admin_->ExplainCluster(&context, cairn::v1::ExplainClusterRequest(), &response);
-    return response.ShortDebugString();
+    std::string lines;
+    for (const auto& wait : response.waits()) lines += wait.about() + ": " + wait.why() + "\n";
+    return lines;
   }
 
   std::string url_ = "file://" + directory_.path() + "/archive";
