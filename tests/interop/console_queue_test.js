@@ -30,7 +30,7 @@ test("a queue shows its backlog, its oldest job and why dead letters wait", asyn
   assert.doesNotMatch(await page.locator("#group-body").innerText(), /no consumers|Skip/);
   await page.shot("queue");
   await page.goto(`http://${node.rpc}/`);
-  await page.getByText("queue mailers: cannot write dead letters").waitFor();
+  await page.getByLabel("Health", { exact: true }).getByText("queue mailers: cannot write dead letters").waitFor();
   assert.deepEqual(page.faults, []);
   await page.context().close();
 });

@@ -109,7 +109,7 @@ class CopyTest(LetterCase):
             saying="cannot copy 2 failed jobs to small, beginning with waiting/0 offset 0",
         )
         wait_until(
-            lambda: "queue waiting cannot copy" in self.node.attempt("cluster", "why").stdout, "`cluster why` shows it"
+            lambda: "queue waiting: cannot copy" in self.node.attempt("cluster", "why").stdout, "`cluster why` shows it"
         )
 
         self.node.run("topic", "delete-records", queue.name, "--before", "1", "--yes")
