@@ -74,7 +74,7 @@ absl::Status ConsumeInGroup(const ConsumeFlags& flags) {
     if (result == GroupConsumer::Result::kRecord) {
       const decoding::RecordDecoder& decoder = decoders.find(record.topic)->second;
       // This record is not done, so it is not committed.
-      if (const absl::Status fetched = AwaitSchemas(flags, decoder, record); !fetched.ok()) {
+      if (absl::Status fetched = AwaitSchemas(flags, decoder, record); !fetched.ok()) {
         CAIRN_RETURN_IF_ERROR(out.Flush());
         return fetched;
       }

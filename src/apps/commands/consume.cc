@@ -135,7 +135,7 @@ class PartitionsReader {
           if (std::exchange(first, false)) progress_.Begin(info, record.offset);
           progress_.Show(++read_);
         }
-        if (const absl::Status fetched = AwaitSchemas(flags_, decoder_, record); !fetched.ok()) {
+        if (absl::Status fetched = AwaitSchemas(flags_, decoder_, record); !fetched.ok()) {
           CAIRN_RETURN_IF_ERROR(out.Flush());
           return fetched;
         }
