@@ -20,6 +20,7 @@ from kafka_client import KafkaClient, array, text
 CAIRN, FILE_SYSTEM = sys.argv[1:3]
 PARTITIONS = int(sys.argv[3]) if len(sys.argv) > 3 else 3000
 VOLUME_MB = 360
+GROWTH_MB = 100
 ROOM_BYTES = 60 << 20
 LIMIT_S = 300
 
@@ -31,21 +32,29 @@ def shell(*words):
 class Volume:
     def __init__(self, image: Path, directory: Path):
         self.image, self.directory = image, directory
-        shell("truncate", "-s", f"{VOLUME_MB}M", image)
+        # Growing a mounted ext4 requires CAP_SYS_RESOURCE, which containers lack. Files hold its later space instead.
+        self.placeholders = [directory / f"placeholder-{number}" for number in range(2 if FILE_SYSTEM == "ext4" else 0)]
+        shell("truncate", "-s", f"{VOLUME_MB + GROWTH_MB * len(self.placeholders)}M", image)
         options = ["-m0", "-b4096", "-N", "40000"] if FILE_SYSTEM == "ext4" else ["-i", "maxpct=0"]
         shell(f"mkfs.{FILE_SYSTEM}", "-q", *options, image)
         directory.mkdir()
         shell("mount", "-o", "loop", image, directory)
+
+    def hold_back_growth(self):
+        for path in self.placeholders:
+            shell("fallocate", "-l", f"{GROWTH_MB}M", path)
 
     def free_bytes(self):
         disk = os.statvfs(self.directory)
         return disk.f_bavail * disk.f_frsize
 
     def enlarge(self):
-        device = shell("findmnt", "-no", "SOURCE", self.directory)
-        shell("truncate", "-s", "+100M", self.image)
-        shell("losetup", "-c", device)
-        shell(*(("resize2fs", device) if FILE_SYSTEM == "ext4" else ("xfs_growfs", self.directory)))
+        if FILE_SYSTEM == "ext4":
+            self.placeholders.pop().unlink()
+            return
+        shell("truncate", "-s", f"+{GROWTH_MB}M", self.image)
+        shell("losetup", "-c", shell("findmnt", "-no", "SOURCE", self.directory))
+        shell("xfs_growfs", self.directory)
 
 
 class Group(threading.Thread):
@@ -89,6 +98,8 @@ class Drill:
         shell("mount", "-t", "tmpfs", "none", self.images)
         self.cluster = Cairn(lab, "node", 3, ("--journal-bytes", "1"), prepare=self.give_volume)
         self.cluster.run("cluster", "balance", "pause")
+        for volume in self.volumes:
+            volume.hold_back_growth()
         self.cluster.run("topic", "create", "events", "--partitions", str(PARTITIONS), "--timeout", str(LIMIT_S))
         self.cluster.run("topic", "create", "bulk", "--partitions", "2", "--segment-bytes", "8000000")
         self.cluster.await_settled()
