@@ -18,11 +18,11 @@ CAIRN, SECRETS = str(SCRATCH / "real-cairn"), SCRATCH / "secrets"
 access.AUTHORITIES[8400] = SECRETS / "ca.pem"
 
 
-def user_for(*words: str) -> str:
+def user_for(*given: str) -> str:
     """Creates the user on first use."""
-    rows = [row for row in secured.commands() if row.split()[0] == words[0] and set(row.split()) <= set(words)]
+    rows = [row for row in secured.commands() if row.split()[0] == given[0] and set(row.split()) <= set(given)]
     if not rows:
-        sys.exit(f"docs/ops/permissions.md does not state the permissions of: cairn {' '.join(words)}")
+        sys.exit(f"docs/ops/permissions.md does not state the permissions of: cairn {' '.join(given)}")
     row = max(rows, key=len)
     user = re.sub(r"\W+", "-", row)
     if not (created := SECRETS / f"{user}.created").exists():
@@ -52,23 +52,23 @@ def registry_settings() -> dict[str, str]:
     return access.registry_settings(ADDRESS, user_for("schema", "register"))
 
 
-def main(name: str, program: str, *words: str) -> None:
+def main(name: str, program: str, *given: str) -> None:
     if name == "curl":
         user = user_for(
-            *(("consume", "--queue") if any("/cairn.v1.Queues/" in word for word in words) else ("produce",))
+            *(("consume", "--queue") if any("/cairn.v1.Queues/" in word for word in given) else ("produce",))
         )
         arguments = [
-            *(re.sub(f"^(http://)?{ADDRESS}", f"https://{ADDRESS}", word) for word in words),
+            *(re.sub(f"^(http://)?{ADDRESS}", f"https://{ADDRESS}", word) for word in given),
             "--fail-with-body",
             "--cacert",
             str(SECRETS / "ca.pem"),
             "--user",
             f"{user}:{access.password_of(user)}",
         ]
-    elif words[0] == "server":
-        arguments = [*words, *secured.node_flags(CAIRN, SECRETS)]
+    elif given[0] == "server":
+        arguments = [*given, *secured.node_flags(CAIRN, SECRETS)]
     else:
-        arguments = [*words, *access.login_flags(ADDRESS, user_for(*words))]
+        arguments = [*given, *access.login_flags(ADDRESS, user_for(*given))]
     os.execv(program, [name, *arguments])
 
 
