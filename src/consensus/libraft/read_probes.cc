@@ -88,7 +88,7 @@ bool ReadProbes::Proven() const {
 
 void ReadProbes::Answer(const std::vector<Read>& reads, std::optional<Index> index,
                         std::vector<Action>& actions) {
-  for (const Read& read : reads) actions.push_back(ReadReady{read.token, index});
+  for (const Read& read : reads) actions.emplace_back(ReadReady{read.token, index});
 }
 
 void ReadProbes::GiveUpOld(std::vector<Read>& reads, int64_t now_ms,
