@@ -247,6 +247,7 @@ class RaftReplica final : public Replica,
   // ---- raft_replica_slow_disk.cc ----
   // May begin a transfer in the core.
   void WatchOwnDisk();
+  NodeId SuccessorInTurn(uint64_t turn) const;
   void FollowBeforeTermIsStored();
 
   // ---- raft_replica_quiescence.cc ----

@@ -1,6 +1,8 @@
 // RaftReplica: a leader whose disk falls behind its followers' hands over (docs/adr/0082).
 #include <variant>
+#include <vector>
 
+#include "consensus/peer/peer_outbox.h"
 #include "consensus/raft/raft_replica.h"
 
 namespace cairn::consensus {
@@ -27,10 +29,25 @@ void RaftReplica::WatchOwnDisk() {
 
   slow_disk_retry_ms_ = now_ms + kSlowDiskRetryMs;
   mark.Set(sync_race_.AllowedMs(), now_ms);
+  const NodeId successor = SuccessorInTurn(mark.TakeTurn());
   // The decision log has the cause of a failure, and the next attempt follows.
-  if (BeginTransfer(BestSuccessor(), "its disk is much slower than those of a majority").ok()) {
+  if (BeginTransfer(successor, "its disk is much slower than those of a majority").ok()) {
     dependencies_.counters->slow_disk_handovers.Add();
   }
+}
+
+// The voters that have all committed entries take turns. If one of them got all of this node's
+// groups, it would be overloaded, and the balancer would interrupt the producers a second time.
+NodeId RaftReplica::SuccessorInTurn(uint64_t turn) const {
+  std::vector<NodeId> candidates;
+  const Configuration configuration = core_->configuration();
+  for (const auto& [node, outbox] : outboxes_) {
+    if (configuration.IsVoter(node) && outbox->SilentMs() < options_.timeouts.election_ms &&
+        core_->MatchIndex(node).value_or(Index()) >= core_->commit_index()) {
+      candidates.push_back(node);
+    }
+  }
+  return candidates.empty() ? BestSuccessor() : candidates[turn % candidates.size()];
 }
 
 // A follower's new term waits for the slow disk. Producers need not wait with it: that another node

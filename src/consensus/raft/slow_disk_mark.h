@@ -26,9 +26,13 @@ class SlowDiskMark {
 
   bool IsSet(int64_t now_ms) const { return now_ms < until_ms_; }
 
+  // Counts up, so that the node's groups choose different successors.
+  uint64_t TakeTurn() { return turns_++; }
+
  private:
   std::atomic<int64_t> allowed_ms_{0};
   std::atomic<int64_t> until_ms_{INT64_MIN};
+  std::atomic<uint64_t> turns_{0};
 };
 
 }  // namespace cairn::consensus

@@ -57,6 +57,13 @@ TEST_F(SlowDiskTest, ASlowDiskGetsNoLeadershipBackUntilItHasRecovered) {
   EXPECT_LE(Elections() - elections, 1u) << "only the controller may still move";
 }
 
+TEST_F(SlowDiskTest, TheOtherNodesShareItsPartitions) {
+  cluster_.machine(1).SetDiskLatency(kSlowDiskNs);
+  world_.fabric.RunFor(3 * kSecond);
+  EXPECT_EQ(LivePartitionsLedBy(0), kLivePartitions / 2);
+  EXPECT_EQ(LivePartitionsLedBy(2), kLivePartitions / 2);
+}
+
 TEST_F(SlowDiskTest, LeadersStayWhenAllDisksAreSlow) {
   const uint64_t elections = Elections();
   for (size_t at = 0; at < cluster_.size(); ++at) cluster_.machine(at).SetDiskLatency(kSlowDiskNs);
