@@ -77,6 +77,28 @@ TEST(BalanceTest, ANodeReceivesTwoLargeLogsAtATime) {
   EXPECT_EQ(cluster.balance_moves_.size(), kMaxCopiesPerNode / 2);
 }
 
+TEST(BalanceTest, ABulkBudgetIsNamedOnlyForCopiesBelowTheCopyRate) {
+  ToyCluster cluster = Balancing(Racks(3));
+  cluster.log_bytes_ = 4 * kGiB;
+  cluster.CreateTopicHere("t", 12);
+  cluster.Add();
+  for (int i = 0; i < 10 && cluster.balance_moves_.empty(); ++i) cluster.Tick();
+  cluster.Tick();
+
+  const auto is_limited_after = [&](int64_t copied_for_ms) {
+    Observed observed = cluster.View();
+    for (auto& [node, seen] : observed.nodes) seen.limits_bulk_work = true;
+    for (auto& [group, note] : observed.moves) {
+      note.began_ms = cluster.now_ms() - copied_for_ms;
+      observed.groups.at(group).members[note.to].lag_bytes = 2 * kGiB;
+    }
+    const BalanceReport report = ReportBalance(cluster.metadata(), observed, cluster.now_ms(), {});
+    return report.moving.at(0).limited_by.has_value();
+  };
+  EXPECT_TRUE(is_limited_after(200'000));  // 10 MiB/s
+  EXPECT_FALSE(is_limited_after(20'000));  // the default copy rate
+}
+
 TEST(BalanceTest, ARackThatReturnsGetsAReplicaOfEachPartition) {
   ToyCluster cluster = Balancing({"a", "b", "c", "a"});
   cluster.Run(10);

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "consensus/raft/disk_reserve.h"
 #include "env/worker_pool.h"
 #include "sim/clients/kafka_connection.h"
 #include "sim/scenarios/disks/live_load_testing.h"
@@ -31,18 +32,46 @@ class SharedBandwidthTest : public LiveLoadTest {
     ASSERT_NO_FATAL_FAILURE(StartProducers());
   }
 
-  void WriteOld(uint64_t bytes, size_t asked = 0) {
+  void WriteOld(uint64_t bytes, size_t asked = 0) { Write(old_, bytes, asked); }
+
+  // The topic "old" has no keys. Another topic gets each key twice.
+  void Write(GroupId group, uint64_t bytes, size_t asked = 0) {
     const auto stored = std::make_shared<uint64_t>(0);
     for (uint64_t sent = 0; sent < bytes; sent += kOldRecordBytes) {
       log::BatchBuilder builder;
-      builder.Add(std::nullopt, std::string(kOldRecordBytes, 'x'), world_.clock.WallMs());
-      LeaderAccordingTo(asked, old_)
+      const std::string key = std::to_string(sent / kOldRecordBytes / 2);
+      builder.Add(group == old_ ? std::nullopt : std::optional(key),
+                  std::string(kOldRecordBytes, 'x'), world_.clock.WallMs());
+      LeaderAccordingTo(asked, group)
           ->partition->Produce(builder.Take(), std::nullopt, [stored](const auto& result) {
             *stored += result.ok() ? kOldRecordBytes : 0;
           });
       world_.fabric.RunFor(kMs / 2);
     }
     ASSERT_TRUE(RunUntil([&] { return *stored >= bytes; }));
+  }
+
+  // It is not compacted before AllowCompaction.
+  void CreateTable(uint64_t bytes) {
+    broker::TopicSettingsChange settings;
+    settings.segment_bytes = 1 << 20;
+    settings.cleanup_policy = broker::kCleanupCompact | broker::kCleanupDelete;
+    settings.kept["min.compaction.lag.ms"] = "3600000";
+    ASSERT_NO_FATAL_FAILURE(Create("table", 1, settings));
+    world_.fabric.RunFor(6 * kSecond);  // The preferred leader takes over.
+    Write(Find("table").group(0), bytes);
+  }
+  void AllowCompaction() {
+    broker::TopicSettingsChange settings;
+    settings.kept["min.compaction.lag.ms"] = "0";
+    Alter("table", settings);
+  }
+
+  uint64_t ChargedBytes(size_t machine) {
+    return CountersOf(machine).bulk_budget->stats(world_.clock.MonotonicNs()).bytes;
+  }
+  bool IsBudgetTheLimit(size_t machine) {
+    return CountersOf(machine).bulk_budget->IsLimiting(world_.clock.MonotonicNs());
   }
 
   void LimitDisks(uint64_t bytes_per_second = kDiskBytesPerSecond) {
@@ -140,9 +169,7 @@ TEST_F(SharedBandwidthTest, AFollowerCatchesUpWithinTheBudgetsOfBothEnds) {
   cluster_.machine(follower).Boot();
   EXPECT_LE(Measure(4 * kSecond).p99_ms, 2 * undisturbed.p99_ms);
   ASSERT_TRUE(RunUntil([&] { return EndOfOldOn(follower) == EndOfOldOn(leader); }));
-  for (const size_t end : {leader, follower}) {
-    EXPECT_GT(CountersOf(end).bulk_budget->stats(world_.clock.MonotonicNs()).bytes, 30'000'000u);
-  }
+  for (const size_t end : {leader, follower}) EXPECT_GT(ChargedBytes(end), 30'000'000u);
 }
 
 TEST_F(SharedBandwidthTest, AMoveNamesTheNodeWhoseBudgetLimitsIt) {
@@ -187,8 +214,78 @@ TEST_F(SharedBandwidthTest, AFollowerThatTheQuorumNeedsDoesNotWait) {
   world_.fabric.RunFor(3 * kSecond);
   cluster_.machine(follower).Boot();
   ASSERT_TRUE(RunUntil([&] { return EndOfOldOn(follower) == EndOfOldOn(leader); }));
-  const auto charged = CountersOf(follower).bulk_budget->stats(world_.clock.MonotonicNs());
-  EXPECT_LT(charged.bytes, 1'000'000u);
+  EXPECT_LT(ChargedBytes(follower), 1'000'000u);
+}
+
+TEST_F(SharedBandwidthTest, CompactionGetsWhatCommitsLeave) {
+  constexpr int64_t kTableBytes = 40'000'000;
+  ASSERT_NO_FATAL_FAILURE(CreateTable(kTableBytes));
+  // Slower than compaction's own limit. On a much slower disk, one step would exceed the bound.
+  LimitDisks(2 * kDiskBytesPerSecond);
+  const Waits undisturbed = Measure(2 * kSecond);
+
+  AllowCompaction();
+  ASSERT_TRUE(RunUntil([&] { return IsBudgetTheLimit(0); }));
+  EXPECT_LE(Measure(2 * kSecond).p99_ms, 2 * undisturbed.p99_ms);
+  EXPECT_TRUE(RunLonger([&] { return StoredBytes(0, "table") < kTableBytes * 6 / 10; }));
+  EXPECT_GT(ChargedBytes(0), uint64_t{kTableBytes});
+}
+
+TEST_F(SharedBandwidthTest, CompactionOnANearlyFullDiskDoesNotWait) {
+  constexpr int64_t kTableBytes = 10'000'000;
+  ASSERT_NO_FATAL_FAILURE(CreateTable(kTableBytes));
+  LimitDisks();
+  cluster_.machine(0).SetFreeBytes(3 * consensus::kReservedFreeBytes);
+
+  AllowCompaction();
+  for (const size_t machine : {0, 1}) {
+    EXPECT_TRUE(RunLonger([&] { return StoredBytes(machine, "table") < kTableBytes * 7 / 10; }));
+  }
+  EXPECT_LT(ChargedBytes(0), 1'000'000u);
+  EXPECT_GT(ChargedBytes(1), uint64_t{kTableBytes});
+}
+
+TEST_F(SharedBandwidthTest, ADeletionOnAFullDiskDoesNotWaitBehindReaders) {
+  constexpr int64_t kTableBytes = 12'000'000;
+  ASSERT_NO_FATAL_FAILURE(WriteOld(2'000'000));
+  ASSERT_NO_FATAL_FAILURE(CreateTable(kTableBytes));
+  LimitDisks();
+  const size_t full = LeaderOfOld();
+  StartReaders(full);
+  ASSERT_TRUE(RunUntil([&] { return IsBudgetTheLimit(full); }));
+
+  cluster_.machine(full).SetFreeBytes(consensus::kLastReservedBytes);
+  DeleteRecords("table", Offset(kTableBytes / kOldRecordBytes));
+  world_.fabric.RunFor(2 * kSecond);
+  EXPECT_LT(StoredBytes(full, "table"), kTableBytes / 10);
+}
+
+class SharedBandwidthArchiveTest : public SharedBandwidthTest {
+ protected:
+  SharedBandwidthArchiveTest() { world_.archives = true; }
+
+  bool IsOldArchivedBy(size_t machine) {
+    const auto archived = cluster_.machine(machine).archive()->archived();
+    const auto found = archived->find(old_);
+    return found != archived->end() && found->second.end == EndOfOldOn(machine);
+  }
+};
+
+TEST_F(SharedBandwidthArchiveTest, ABacklogOfUploadsGetsWhatCommitsLeave) {
+  constexpr uint64_t kBacklogBytes = 50'000'000;
+  using Request = env::SimObjectStore::Request;
+  world_.store.SetFailure(Request::kPut, absl::UnavailableError("simulated"));
+  ASSERT_NO_FATAL_FAILURE(WriteOld(kBacklogBytes));
+  LimitDisks(kDiskBytesPerSecond / 2);
+  const Waits undisturbed = Measure(2 * kSecond);
+  const size_t leader = LeaderOfOld();
+  const uint64_t charged_before = ChargedBytes(leader);
+
+  world_.store.SetFailure(Request::kPut, absl::OkStatus());
+  ASSERT_TRUE(RunUntil([&] { return ChargedBytes(leader) > charged_before + 2'000'000; }));
+  EXPECT_LE(Measure(4 * kSecond).p99_ms, 2 * undisturbed.p99_ms);
+  EXPECT_TRUE(RunLonger([&] { return IsOldArchivedBy(leader); }));
+  EXPECT_GT(ChargedBytes(leader), kBacklogBytes * 3 / 4);
 }
 
 }  // namespace
