@@ -36,7 +36,7 @@ bool IsAvroName(std::string_view name) {
   return !name.empty() && (name[0] < '0' || name[0] > '9') && std::ranges::all_of(name, is_letter);
 }
 
-const AvroJson& Attribute(const AvroJson& of, const std::string& name) {
+const AvroJson& Attribute(const AvroJson& of, std::string_view name) {
   static const AvroJson kMissing;
   const auto found = of.find(name);
   return found != of.end() ? *found : kMissing;
