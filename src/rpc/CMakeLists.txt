@@ -12,6 +12,6 @@ cairn_layer(rpc
           transactions/transactions_service.cc
   DEPENDS cairn::operations cairn::http2 cairn::cluster cairn::groups cairn::transactions cairn::broker cairn::security cairn::api cairn::standard_services cairn::json)
 cairn_test(rpc
-  SOURCES connect/connect_calls_test.cc)
+  SOURCES cluster_codec_test.cc connect/connect_calls_test.cc)
 cairn_test_with_server(admin/admin_test.cc compacted_topic_test.cc connect/connect_test.cc consume_test.cc groups/groups_test.cc produce_stream_test.cc
                        produce_test.cc read_limits_test.cc)

@@ -56,7 +56,15 @@ void WritePartition(const cluster::Metadata& metadata, const cluster::ClusterRep
   to.set_under_replicated(cluster::IsUnderReplicated(metadata, topic, index, view));
 }
 
-// Without a leader, only the recorded voters show whether a partition relies on the node.
+// `view` is null without a leader. Voters that have never changed may have no record.
+bool ReliesOn(const cluster::PartitionInfo& partition, const cluster::GroupView* view,
+              NodeId node) {
+  const cluster::VoterRecord& record = partition.recorded;
+  if (std::ranges::count(record.voters, node) > 0) return true;
+  if (view != nullptr) return view->configuration.Contains(node);
+  return std::ranges::count(record.voters.empty() ? partition.initial : record.changing, node) > 0;
+}
+
 bool IsDrained(const cluster::Metadata& metadata, const cluster::ClusterReport& report,
                const cluster::NodeInfo& node) {
   if (node.state != NodeState::kDraining || metadata.ReplicasOn(node.id) > 0) return false;
@@ -66,11 +74,10 @@ bool IsDrained(const cluster::Metadata& metadata, const cluster::ClusterReport& 
   }
   for (const auto& [number, topic] : metadata.topics) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
-      const auto view = report.groups.find(topic.group(i));
-      const bool relies =
-          std::ranges::count(topic.partitions[i].recorded.voters, node.id) > 0 ||
-          (view != report.groups.end() && view->second.configuration.Contains(node.id));
-      if (relies) return false;
+      const auto found = report.groups.find(topic.group(i));
+      const cluster::GroupView* const view =
+          found == report.groups.end() ? nullptr : &found->second;
+      if (ReliesOn(topic.partitions[i], view, node.id)) return false;
     }
   }
   return true;
