@@ -90,11 +90,12 @@ def stamp_of(name: str, options: argparse.Namespace) -> Stamp:
 def stale_names(table: list[Suite], options: argparse.Namespace) -> list[str]:
     passes = read_passes()
     names = oldest_first((suite.name for suite in table if suite.tier == "long"), passes)
+    failed = {name for name in names if stamp_of(name, options).has_failed()}
     if not options.again:
         current = {commit for commit in {row.commit for row in passes.values()} if tree_equals(commit)}
-        names = [name for name in names if name not in passes or passes[name].commit not in current]
+        names = [name for name in names if name in failed or name not in passes or passes[name].commit not in current]
     # Otherwise a failing suite would stay the oldest, and use up the time of each resumed run.
-    return sorted(names, key=lambda name: stamp_of(name, options).has_failed())
+    return sorted(names, key=lambda name: name in failed)
 
 
 def choose(table: list[Suite], options: argparse.Namespace) -> list[Suite]:
@@ -260,7 +261,8 @@ def main() -> int:
     began = time.monotonic()
     passed = failed = 0
     summary = []
-    for run, skip_fails in run_suites(chosen, table, options):
+    runs = run_suites(chosen, table, options)
+    for run, skip_fails in runs:
         passed += run.passed + run.unchanged
         failed += len(run.failed) + (len(run.skipped) if skip_fails else 0)
         summary.append(run.summary())
@@ -272,6 +274,9 @@ def main() -> int:
             if seconds > SLOW_SECONDS
         ]
     print("", *summary, f"{'total':20} {time.monotonic() - began:5.0f} s", "", sep="\n")
+    started = {run.name for run, _ in runs}
+    if postponed := [suite.name for suite in chosen if suite.name not in started]:
+        print(f"Still stale, for lack of time: {', '.join(postponed)}")
     print_oldest_pass(table)
     if not options.suites and not options.stale:
         print_left_out(table, chosen)
