@@ -117,8 +117,9 @@ void Serf::MergeState(std::string_view bytes, bool join) {
   for (const auto& [name, time] : state->status_times) {
     if (left.contains(name)) {
       OnLeaveIntent({time, name, false});
-    } else {
-      OnJoinIntent({time, name});
+    } else if (OnJoinIntent({time, name}) && name == config_.swim.name && !leaving_) {
+      // The time is not this node's. It may be that of a leave intent, which a state does not show.
+      TellJoin();
     }
   }
   if (join && ignore_old_) event_min_time_ = std::max(event_min_time_, state->event_time);

@@ -97,6 +97,22 @@ TEST(SerfTest, ALivingNodeIsNotForcedOut) {
   EXPECT_EQ(cluster->Seeing("n3", MemberStatus::kAlive), 4u) << "it says that it is here";
 }
 
+// As when the old machine of a replaced node starts and leaves.
+TEST(SerfTest, ALivingNodeContradictsALeaveIntentThatItHasMissed) {
+  auto cluster = Formed(3, {.configure = [](SerfConfig& config) {
+                          config.swim.probe_interval_ns = 600 * kNsPerSecond;
+                        }});
+  cluster->SetGroup(2, 1);
+  EXPECT_TRUE(cluster->On(0, [](Serf& serf) { return serf.ForceLeave("n2", false); }).ok());
+  cluster->RunFor(5 * kNsPerSecond);
+  ASSERT_EQ(cluster->Seeing("n2", MemberStatus::kLeaving), 2u);
+
+  cluster->SetGroup(2, 0);
+  cluster->Join(0, 2);
+  cluster->RunFor(5 * kNsPerSecond);
+  EXPECT_EQ(cluster->Seeing("n2", MemberStatus::kAlive), 3u);
+}
+
 TEST(SerfTest, FailedNodesAreAskedToComeBack) {
   auto cluster = Formed(4);
   cluster->SetGroup(3, 1);
