@@ -75,6 +75,18 @@ class UpdateTest(InitClusterTest):
         self.assertIn("127.0.0.9:9400,127.0.0.3:8400,127.0.0.4:8400", self.cairn("profile", "list"))
         self.assertIn("overlaps", self.update(prod, "--add", "127.0.0.4:8401", "--offline", status=2))
 
+    def test_an_added_node_does_not_take_the_name_of_a_deleted_one(self):
+        prod = self.directory_of_0_6()
+        shutil.rmtree(prod / "node-3")
+        self.update(prod, "--add", "127.0.0.4", "--offline")
+        self.assertEqual(sorted(path.name for path in prod.glob("node-*")), ["node-1", "node-2", "node-4"])
+
+        shutil.rmtree(prod / "node-4")
+        self.cairn("certs", "revoke", "node-4", "--dir", prod / "certs")
+        self.update(prod, "--renew", "--offline")
+        self.update(prod, "--add", "127.0.0.5", "--offline")
+        self.assertEqual(self.setting(prod, 5, "node_name"), "node-5")
+
     def test_a_certificate_from_elsewhere_is_kept(self):
         prod = self.directory_of_0_6()
         self.cairn("certs", "init", "--dir", "company")

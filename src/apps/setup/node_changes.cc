@@ -56,6 +56,16 @@ absl::Status IssueNodeCertificate(const ClusterDirectory& directory, const std::
       {.common_name = name, .hosts = {address.host}, .server = true}, kClusterNodeDays);
 }
 
+// A node whose files were deleted may still be a member, and a new node with its name would replace
+// it. Its certificate shows that the name was in use.
+absl::StatusOr<std::string> ChooseUnusedName(const ClusterDirectory& directory) {
+  CAIRN_ASSIGN_OR_RETURN(const auto issued, directory.CertificatesIn("certs").ListIssued());
+  for (auto number = directory.nodes().back().number + 1;; ++number) {
+    std::string name = base::StrCat("node-", number);
+    if (!issued.contains(name)) return name;
+  }
+}
+
 // The settings that describe one machine, although a single node cannot show that.
 bool DescribesMachine(std::string_view setting) {
   return setting == "rack" || setting == "gossip_advertise_host";
@@ -157,7 +167,7 @@ absl::StatusOr<std::vector<std::string>> AddDefinedNode(ClusterDirectory& direct
   };
   if (std::ranges::any_of(directory.nodes(), has_address)) return std::vector<std::string>();
 
-  const std::string name = base::StrCat("node-", directory.nodes().back().number + 1);
+  CAIRN_ASSIGN_OR_RETURN(const std::string name, ChooseUnusedName(directory));
   CAIRN_ASSIGN_OR_RETURN(const env::HostPort added, ParseFreeAddress(directory, address, name));
   CAIRN_ASSIGN_OR_RETURN(const Authorities authorities, LoadAuthorities(directory));
   CAIRN_RETURN_IF_ERROR(RequireOwnCertificate(directory, authorities, directory.nodes().front()));
