@@ -59,8 +59,11 @@ NodeLoad LoadOf(const ClusterInfo& cluster, int32_t node) {
   NodeLoad load;
   for (const PartitionStateInfo& partition : cluster.partitions) {
     if (partition.leader == node) ++load.leads;
-    const auto& replicas = partition.replicas;
-    if (std::find(replicas.begin(), replicas.end(), node) != replicas.end()) ++load.holds;
+    // A replica that is moving away is only among the members.
+    if (std::ranges::count(partition.replicas, node) > 0 ||
+        std::ranges::count(partition.members, node, &PartitionMember::node) > 0) {
+      ++load.holds;
+    }
   }
   return load;
 }

@@ -1,6 +1,10 @@
 #include "rpc/cluster_codec.h"
 
 #include <algorithm>
+#include <vector>
+
+#include "cluster/plan/placement.h"
+#include "cluster/plan/voter_notes.h"
 
 namespace cairn::rpc {
 namespace {
@@ -36,6 +40,26 @@ void WriteMember(const GroupView& view, const consensus::Member& member, v1::Par
   if (seen->second.lag_bytes) to.set_lag_bytes(*seen->second.lag_bytes);
 }
 
+// Without a leader, `replicas` alone would hide that a draining or dead node still has the records.
+void WriteVotersOfUnfinishedMove(const cluster::Metadata& metadata,
+                                 const cluster::ClusterReport& report,
+                                 const cluster::PartitionInfo& partition, v1::PartitionState& to) {
+  const std::vector<NodeId> voters = cluster::PossibleVotersOf(metadata, partition);
+  const auto is_leaving = [&](NodeId node) {
+    return metadata.nodes.at(node).state != NodeState::kActive &&
+           !cluster::Contains(partition.replicas, node);
+  };
+  if (std::ranges::none_of(voters, is_leaving)) return;
+
+  for (const NodeId node : voters) {
+    v1::PartitionMember& member = *to.add_members();
+    member.set_node(node.value());
+    member.set_role(v1::MEMBER_ROLE_VOTER);
+    member.set_reachable(cluster::Contains(report.reachable, node));
+    member.set_in_sync(false);
+  }
+}
+
 void WritePartition(const cluster::Metadata& metadata, const cluster::ClusterReport& report,
                     const cluster::Topic& topic, size_t index, v1::PartitionState& to) {
   const cluster::PartitionInfo& partition = topic.partitions[index];
@@ -46,6 +70,7 @@ void WritePartition(const cluster::Metadata& metadata, const cluster::ClusterRep
   const auto found = report.groups.find(topic.group(index));
   if (found == report.groups.end()) {
     to.set_under_replicated(true);
+    WriteVotersOfUnfinishedMove(metadata, report, partition, to);
     return;
   }
   const GroupView& view = found->second;
@@ -56,13 +81,11 @@ void WritePartition(const cluster::Metadata& metadata, const cluster::ClusterRep
   to.set_under_replicated(cluster::IsUnderReplicated(metadata, topic, index, view));
 }
 
-// `view` is null without a leader. Voters that have never changed may have no record.
-bool ReliesOn(const cluster::PartitionInfo& partition, const cluster::GroupView* view,
-              NodeId node) {
-  const cluster::VoterRecord& record = partition.recorded;
-  if (std::ranges::count(record.voters, node) > 0) return true;
-  if (view != nullptr) return view->configuration.Contains(node);
-  return std::ranges::count(record.voters.empty() ? partition.initial : record.changing, node) > 0;
+// `view` is null without a leader.
+bool ReliesOn(const cluster::Metadata& metadata, const cluster::PartitionInfo& partition,
+              const cluster::GroupView* view, NodeId node) {
+  if (view == nullptr) return cluster::Contains(PossibleVotersOf(metadata, partition), node);
+  return view->configuration.Contains(node) || cluster::Contains(partition.recorded.voters, node);
 }
 
 bool IsDrained(const cluster::Metadata& metadata, const cluster::ClusterReport& report,
@@ -77,7 +100,7 @@ bool IsDrained(const cluster::Metadata& metadata, const cluster::ClusterReport& 
       const auto found = report.groups.find(topic.group(i));
       const cluster::GroupView* const view =
           found == report.groups.end() ? nullptr : &found->second;
-      if (ReliesOn(topic.partitions[i], view, node.id)) return false;
+      if (ReliesOn(metadata, topic.partitions[i], view, node.id)) return false;
     }
   }
   return true;

@@ -36,6 +36,17 @@ TEST_F(DrainedNodeTest, ALeaderlessPartitionWithoutARecordReliesOnItsFirstVoters
   EXPECT_FALSE(IsShownAsDrained());
 }
 
+TEST_F(DrainedNodeTest, ALeaderlessPartitionListsTheVoterThatItReliesOn) {
+  metadata_.topics.Set(topic_.number, topic_);
+  metadata_.topic_names.Set("orders", topic_.number);
+  v1::DescribeClusterResponse response;
+  WriteCluster(metadata_, report_, {}, "", response);
+  ASSERT_EQ(response.partitions_size(), 1);
+  ASSERT_EQ(response.partitions(0).members_size(), 1);
+  EXPECT_EQ(response.partitions(0).members(0).node(), 3);
+  EXPECT_FALSE(response.partitions(0).members(0).reachable());
+}
+
 TEST_F(DrainedNodeTest, ALeaderlessPartitionReliesOnAVoterWhoseChangeIsOpen) {
   topic_.partitions.at(0).recorded = {.voters = cluster::Ids({1}), .changing = cluster::Ids({3})};
   EXPECT_FALSE(IsShownAsDrained());

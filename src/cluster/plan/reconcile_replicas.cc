@@ -55,6 +55,21 @@ class ReplicaReconciler {
                         "few remain, see `cairn cluster accept-loss`");
   }
 
+  // "; these replicas are silent: …". During a move, they include those that are to go.
+  std::string NameSilent(const PartitionInfo& partition) const {
+    std::vector<NodeId> holders = partition.replicas;
+    for (const NodeId node : PossibleVotersOf(metadata_, partition)) {
+      if (!Contains(holders, node)) holders.push_back(node);
+    }
+    std::string silent;
+    for (const NodeId node : holders) {
+      if (round_.IsReachable(node)) continue;
+      silent += silent.empty() ? "; these replicas are silent: " : ", ";
+      silent += metadata_.NodeText(node);
+    }
+    return silent;
+  }
+
   // "; …", when the partition has no quorum among the nodes that answer.
   std::string HowToRecover(const PartitionInfo& partition) const {
     const auto heard = static_cast<size_t>(std::ranges::count_if(
@@ -128,16 +143,10 @@ class ReplicaReconciler {
     if (round_.changed.contains(group)) return;  // it is being recovered
     if (view == nullptr) {
       if (IsToldWithNodes(partition)) return;
-      std::string silent;
-      for (const NodeId node : partition.replicas) {
-        if (!round_.IsReachable(node))
-          silent += base::StrCat(silent.empty() ? " " : ", ", metadata_.NodeText(node));
-      }
       return round_.waits.NoteGroup(
           group,
-          base::StrCat("no leader has reported",
-                       silent.empty() ? "" : "; these replicas are silent:", silent,
-                       HowToRecover(partition), TooManyDamaged(group, partition.replicas.size())));
+          base::StrCat("no leader has reported", NameSilent(partition), HowToRecover(partition),
+                       TooManyDamaged(group, partition.replicas.size())));
     }
     const GroupTarget target = TargetOf(partition);
     const StepPlan next = NextStep(*view, target, metadata_.node_namer());

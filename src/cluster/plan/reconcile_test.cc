@@ -347,6 +347,22 @@ TEST(ReconcileTest, AdvisesToRecoverAPartitionOnlyWhenMostOfItsNodesAreSilent) {
   }
 }
 
+TEST(ReconcileTest, NamesTheSilentNodeThatALeaderlessPartitionIsMovingFrom) {
+  Metadata metadata = AtRest(1, 1).metadata();
+  Observed observed;
+  metadata.nodes[NodeId(2)] = metadata.nodes.at(NodeId(1));
+  metadata.nodes.at(NodeId(2)).id = NodeId(2);
+  metadata.nodes.at(NodeId(2)).description.name = "b";
+  Topic topic = *metadata.FindTopic("orders");
+  topic.partitions.at(0).replicas = {NodeId(2)};
+  metadata.topics.Set(topic.number, topic);
+  observed.nodes[NodeId(2)].reachable = true;
+
+  std::string why;
+  for (const Wait& wait : Reconcile(metadata, observed, 0).waits) why += wait.why;
+  EXPECT_THAT(why, HasSubstr("no leader has reported; these replicas are silent: node 1 (a)"));
+}
+
 // As for a moment when others join, or as long as only these two do not meet.
 TEST(ReconcileTest, SaysThatALeaderCannotAddANodeThatTheControllerHears) {
   ToyCluster cluster = AtRest(3, 1, 3);

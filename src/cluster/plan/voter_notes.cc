@@ -1,6 +1,7 @@
 #include "cluster/plan/voter_notes.h"
 
 #include <cstdint>
+#include <set>
 
 #include "cluster/plan/placement.h"
 
@@ -12,6 +13,19 @@ std::vector<NodeId> VotersOf(const consensus::Configuration& configuration) {
     if (member.role == consensus::MemberRole::kVoter) voters.push_back(member.node);
   }
   return voters;
+}
+
+std::vector<NodeId> PossibleVotersOf(const Metadata& metadata, const PartitionInfo& partition) {
+  const VoterRecord& record = partition.recorded;
+  // Voters that have never changed may have no record.
+  const std::vector<NodeId>& last = record.voters.empty() ? partition.initial : record.voters;
+  std::set<NodeId> voters(last.begin(), last.end());
+  voters.insert(record.changing.begin(), record.changing.end());
+  std::erase_if(voters, [&metadata](NodeId id) {
+    const NodeInfo* const node = metadata.FindNode(id);
+    return node == nullptr || node->state == NodeState::kRemoved;
+  });
+  return {voters.begin(), voters.end()};
 }
 
 std::optional<VoterNoteDue> FindVoterNoteDue(const PartitionInfo& partition,

@@ -16,6 +16,10 @@ namespace cairn::cluster {
 // Ascending.
 std::vector<NodeId> VotersOf(const consensus::Configuration& configuration);
 
+// The members of the cluster that may vote in the partition, as far as the metadata knows.
+// Ascending.
+std::vector<NodeId> PossibleVotersOf(const Metadata& metadata, const PartitionInfo& partition);
+
 // A leader whose configuration is committed, as is an entry of its own term.
 struct CommittedVoters {
   GroupId group;
