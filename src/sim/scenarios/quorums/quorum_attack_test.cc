@@ -16,9 +16,9 @@ uint64_t QuorumSeeds() {
   return text == nullptr ? 8 : std::strtoull(text, nullptr, 10);
 }
 
-class QuorumAttackTest : public QuorumSimTest, public testing::WithParamInterface<uint64_t> {
+class QuorumAttack : public QuorumSimTest {
  protected:
-  QuorumAttackTest() : QuorumSimTest(6, GetParam()) {}
+  explicit QuorumAttack(uint64_t seed = 1) : QuorumSimTest(6, seed) {}
 
   // Never machine 0.
   std::vector<size_t> AnyMachines(size_t count) {
@@ -136,6 +136,11 @@ class QuorumAttackTest : public QuorumSimTest, public testing::WithParamInterfac
   }
 };
 
+class QuorumAttackTest : public QuorumAttack, public testing::WithParamInterface<uint64_t> {
+ protected:
+  QuorumAttackTest() : QuorumAttack(GetParam()) {}
+};
+
 TEST_P(QuorumAttackTest, NoCommittedRecordIsLostOrChanged) {
   for (const size_t factor : {2U, 3U, 4U}) {
     std::vector<std::vector<size_t>> partitions(factor == 3 ? 3 : 6);
@@ -166,6 +171,52 @@ TEST_P(QuorumAttackTest, NoCommittedRecordIsLostOrChanged) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, QuorumAttackTest, testing::Range(uint64_t{1}, QuorumSeeds() + 1));
+
+// Machines 4 and 5 are half of the recorded voters or fewer, but a change that only they have seen
+// gives them a quorum. Few random seeds have all of these steps.
+class PlannedQuorumAttackTest : public QuorumAttack {
+ protected:
+  // Hides the change that starts from `voters` voters, and leaves three.
+  void Attack(const std::vector<size_t>& from, const std::vector<size_t>& to, size_t voters) {
+    Create("t", {from});
+    StartClients();
+    cluster::Reassign move{.topic = topic()->number};
+    auto& target = move.targets.emplace_back(PartitionId(0), std::vector<NodeId>());
+    for (const size_t number : to) target.replicas.push_back(ids_[number]);
+    cluster_.Order(move);
+
+    const auto is_recorded = [&] {
+      const cluster::VoterRecord record = topic()->partitions[0].recorded;
+      return record.voters.size() == voters && !record.changing.empty() ? "" : "not yet";
+    };
+    ASSERT_TRUE(world_.RunUntil(10'000, is_recorded, 1));
+    const std::vector<size_t> victims = {4, 5};
+    for (const size_t number : victims) Isolate(number, {0, 1, 4, 5});
+    const auto has_changed = [this](const auto& replica) {
+      return replica->group() == topic()->group(0) &&
+             replica->Status().configuration.voter_count() == 3;
+    };
+    const auto is_changed = [&] {
+      return std::ranges::any_of(cluster_.machine(4).Replicas(), has_changed) ? "" : "not yet";
+    };
+    ASSERT_TRUE(world_.RunUntil(10'000, is_changed, 1));
+
+    for (const size_t number : victims) Isolate(number, victims);
+    for (const size_t number : victims) Drain(number);
+    ASSERT_TRUE(WritesWithin(10));
+    world_.fabric.RunFor(2 * kSimGraceMs * kMs);
+    EXPECT_EQ(topic()->partitions[0].recovery.dropped, NodeId());
+    world_.network.HealAll();
+    AwaitOutcome(victims);
+    ExpectNothingLost();
+  }
+};
+
+TEST_F(PlannedQuorumAttackTest, AHiddenPromotionPreventsARecovery) { Attack({4, 3}, {4, 5}, 2); }
+
+TEST_F(PlannedQuorumAttackTest, AHiddenRemovalPreventsARecovery) {
+  Attack({4, 5, 3}, {4, 5, 2}, 4);
+}
 
 }  // namespace
 }  // namespace cairn::sim
