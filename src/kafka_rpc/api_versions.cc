@@ -99,7 +99,8 @@ void Handle(const Services& services, const CallPtr& call, kafka::ApiVersionsReq
     return call->Answer(kafka::ApiVersionsResponse{.error = Code(error)});
   }
   call->broker_view() = BrokerViewFor(request.software);
-  call->may_be_librdkafka() = MayBeLibrdkafka(request.software);
+  // librdkafka has sent a name since 1.4, its first release with transactions.
+  call->may_be_librdkafka() = !request.software.empty() && MayBeLibrdkafka(request.software);
   kafka::ApiVersionsResponse response = List(call->header().version);
   if (MayPassOnToOlderNodes(services)) LimitToOlderNodes(response);
   call->Answer(response);

@@ -55,7 +55,7 @@ class CallOwner {
 
   BrokerView broker_view = BrokerView::kEachNode;  // applies to clients of a gateway
   // Such a client needs help to replace a coordinator that has stopped (docs/adr/0071).
-  bool may_be_librdkafka = true;
+  bool may_be_librdkafka = false;
   std::optional<ShareSession> share_session;
   transactions::Origin origin;
   VerifiedPartitions verified;  // any thread

@@ -78,7 +78,10 @@ class KafkaClusterTest : public SimClusterTest {
   std::optional<Shown> Metadata(int32_t node, std::string_view software = "librdkafka") {
     const auto connection = Connect(node);
     const kafka::ApiVersionsRequest versions{.software = software, .software_version = "1"};
-    if (!Ask<kafka::ApiVersionsResponse>(*connection, versions, 3, [](const auto&) {})) return {};
+    const int16_t version = software.empty() ? 2 : 3;  // only the later one has a name
+    if (!Ask<kafka::ApiVersionsResponse>(*connection, versions, version, [](const auto&) {})) {
+      return {};
+    }
     std::optional<Shown> shown;
     const kafka::MetadataRequest request{.topics = {{{.name = "t"}}}, .auto_create = false};
     Ask<kafka::MetadataResponse>(*connection, request, 12, [&](const auto& response) {

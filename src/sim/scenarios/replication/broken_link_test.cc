@@ -92,6 +92,7 @@ TEST_F(BrokenLinkTest, AKilledNodeStaysListedForLibrdkafkaButLeadsNothing) {
   EXPECT_THAT(shown.in_sync, ElementsAre(1, 2));
   EXPECT_THAT(shown.leaders, Each(testing::AnyOf(1, 2)));
   EXPECT_THAT(Metadata(1, "apache-kafka-java").value().brokers, ElementsAre(1, 2));
+  EXPECT_THAT(Metadata(1, "").value().brokers, ElementsAre(1, 2));
   Pass(7);
   EXPECT_THAT(Metadata(1).value().brokers, ElementsAre(1, 2));
 }
