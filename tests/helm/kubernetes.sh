@@ -93,7 +93,8 @@ run() {
 
 # await WHAT COMMAND... — until the command succeeds.
 await() {
-  for _ in $(seq 600); do
+  local deadline=$((SECONDS + 120))
+  while ((SECONDS < deadline)); do
     "${@:2}" >/dev/null 2>&1 && return
     sleep 0.2
   done
