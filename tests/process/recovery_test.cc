@@ -86,6 +86,10 @@ TEST_F(RecoveryTest, ASlowStopContinuesWhileItClosesLogs) {
   ASSERT_NO_FATAL_FAILURE(StartNode(0));
   Must({"topic", "create", "t", "--partitions", "320", "--timeout", "50"});
   ASSERT_TRUE(AwaitAtRest(1));
+  // A log with new records needs more syncs to close.
+  std::string lines;
+  for (int key = 0; key < 5'000; ++key) lines += std::to_string(key) + ":value\n";
+  Must({"produce", "t", "--key-separator", ":"}, lines);
   const std::string pid = std::to_string(nodes_[0]->pid());
   const auto strace = std::async(std::launch::async, [&] {
     RunCommand({"strace", "-f", "-qq", "-o", "/dev/null", "-e", "trace=fdatasync", "-e",

@@ -82,6 +82,7 @@ TEST_F(RestoreTest, ALostClusterIsThereAgainWithoutACopy) {
   Run(first_, {"produce", "default"}, "in the topic that every cluster has\n");
   for (int sequence = 0; sequence < 3; ++sequence) ProduceCounted(first_, "orders", sequence);
   const std::string records = Records(first_, "orders");
+  const std::string lost = ClusterOf(first_);
   Lose(first_);
 
   Start(second_);
@@ -91,7 +92,9 @@ TEST_F(RestoreTest, ALostClusterIsThereAgainWithoutACopy) {
   const std::string described = Run(second_, {"topic", "describe", "orders"});
   EXPECT_THAT(described, HasSubstr("offsets [0, 5)"));
   EXPECT_THAT(described, HasSubstr("77,777,777 ms"));
-  EXPECT_THAT(Restore(second_), HasSubstr("restored 6 records, 6 of them already present"));
+  // The new cluster may have records in the archive by now.
+  EXPECT_THAT(Restore(second_, {"--cluster", lost}),
+              HasSubstr("restored 6 records, 6 of them already present"));
 
   // The producer missed the answer for its last record.
   EXPECT_EQ(ProduceCounted(second_, "orders", 2)["offset"], "4");
