@@ -31,10 +31,14 @@ class Suite:
         return any(file.is_relative_to(path) for path in self.covered)
 
 
-def expand_paths(words: list[str]) -> list[Path]:
-    """A word may end with a list, as in `src/{log,env}`."""
-    parts = (word.removesuffix("}").partition("{") for word in words)
-    return [Path(prefix + name) for prefix, _, names in parts for name in names.split(",")]
+def expand_lists(words: list[str]) -> list[str]:
+    """A word may contain one list, as in `src/{log,env}` or `process/{Kill,Stop}Test.*`."""
+    expanded = []
+    for word in words:
+        prefix, _, rest = word.partition("{")
+        items, _, suffix = rest.partition("}")
+        expanded += [prefix + item + suffix for item in items.split(",")]
+    return expanded
 
 
 def parse_selection(step: str) -> Selection | None:
@@ -42,7 +46,7 @@ def parse_selection(step: str) -> Selection | None:
     match = re.fullmatch(r"((?:\w+=\S+ +)*)cases +(\w+) +(.+)", step)
     if not match:
         return None
-    patterns = match[3].split()
+    patterns = expand_lists(match[3].split())
     return Selection(
         dict(re.findall(r"(\w+)=(\S+)", match[1])),
         match[2],
@@ -59,7 +63,7 @@ def read_table(path: Path) -> list[Suite]:
         if not line or line.startswith("#"):
             continue
         if raw[0].isspace() and suites and line.startswith("covers "):
-            suites[-1].covered += expand_paths(line.split()[1:])
+            suites[-1].covered += map(Path, expand_lists(line.split()[1:]))
         elif raw[0].isspace() and suites:
             suites[-1].steps.append(line)
         elif assignment := re.fullmatch(r"(\w+)=(.*)", line):
