@@ -117,7 +117,7 @@ test("a leader is transferred", async () => {
     nodes[0].lines,
   );
   await page.goto(`http://${nodes[0].rpc}/#topic/orders`);
-  const name = (await submit(button("Transfer…").first(), {}, "Transfer")).split(" ").at(-1);
+  const name = (await submit(button("Transfer…").first(), {}, "Transfer")).at(-1);
   const members = JSON.parse(await cairn("admin", "cluster", "status", "-o", "json")).nodes;
   const to = members.find((member) => member.name === name).id;
   await until(

@@ -146,7 +146,7 @@ test("a topic has a page with its consumers and its configuration", async () => 
   await page.reload();
   await shows(region("Consumer groups of the topic"), /billing 0 600 no consumers shipping 0 0 caught up/);
   await page.tab("Settings");
-  await shows(region("Configuration of the topic"), /Size limit per partition 10 GB topic/);
+  await shows(region("Configuration of the topic"), /Size limit per partition retention.bytes 10 GB topic/);
   await page.shot("topic-page");
   await openTopic("prices", "Settings");
   await shows(
