@@ -156,13 +156,13 @@ class SitesTest(LabCase):
         for site in (standby, diverged):
             site.run(*once, "orders")
         evolve(source, "later")
-        standby.run(*once, "_schemas")
+        standby.as_user("admin").run(*once, "_schemas")  # replacing the topic requires a super user
         standby.run("mirror", "verify", "_schemas")
         wait_until(lambda: everything(standby) == everything(source), "the registry reads the mirror")
 
         register(diverged.ports[0], "own-value", avro("own"))
         own = everything(diverged)
-        diverged.fails(*once, "_schemas", saying="writable topic")
+        diverged.as_user("admin").fails(*once, "_schemas", saying="writable topic")
         self.assertEqual(everything(diverged), own)
 
     def test_a_mirror_of_some_topics_follows_their_schemas(self):
@@ -236,7 +236,8 @@ class SitesTest(LabCase):
         for archived in (r"orders/0 +offsets \[0, 2\)", r"_schemas/0 +offsets \[0, 1\)"):
             lost.run_until_ok("restore", "--from", str(archive), "--dry-run", saying=archived)
         lost.nodes[0].stop()
-        heir = Cairn(self.lab, "heir", flags=flags)
+        # A cluster with records of its own would have to name the source.
+        heir = Cairn(self.lab, "heir", flags=flags, without=["aged"])
         heir.run("restore", "--from", str(archive))
         self.assertEqual(everything(heir), saved)
         self.assertEqual(evolve(heir, "new"), GAP + 2)

@@ -167,7 +167,8 @@ class ArchiveTest(StoreTest):
         self.add_shop(east)
         east.run("archive", "flush")
         east.nodes[0].stop()
-        west = self.secure("west", *self.archive)
+        # A cluster with records of its own would have to name the source.
+        west = self.secure("west", *self.archive, without=("aged",))
         west.run("restore", "--from", str(self.store), "--access")
         self.assertEqual(
             self.as_user(west, "shop").run("consume", "shop-orders", "--group", "shop-billing"), "record\n" * 4

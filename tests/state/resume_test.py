@@ -27,7 +27,8 @@ class SourceTest(SitesTest):
         self.restore = ("restore", "--from", self.url)
 
     def site(self, name, records=0):
-        site = Cairn(self.lab, name, flags=("--archive-url", self.url))
+        # The choice of the source depends on which clusters have records, and an aged one always has some.
+        site = Cairn(self.lab, name, flags=("--archive-url", self.url), without=["aged"])
         if records:
             site.run("topic", "create", "orders")
             produce(site, name, records)

@@ -21,13 +21,14 @@ class SitesTest(unittest.TestCase):
     def login(self, user: str) -> tuple[str, ...]:
         return ("--user", user, "--password-file", self.lab.write(user, f"password-of-{user}\n"))
 
-    def secure(self, name: str, *flags: str) -> Cairn:
+    def secure(self, name: str, *flags: str, without: tuple[str, ...] = ()) -> Cairn:
         login = self.login("admin")
         return Cairn(
             self.lab,
             name,
             flags=("--passwords", "--acl-rules", "--admin-password-file", login[-1], *flags),
             login=login,
+            without=without,
         )
 
     def as_user(self, site: Cairn, user: str) -> Cairn:
