@@ -91,10 +91,15 @@ absl::StatusOr<LoadedProducers> LoadProducers(env::FileSystem& fs, const log::Lo
                                               kMaxFileBytes);
   if (bytes.ok()) {
     auto snapshot = DecodeProducerSnapshot(*bytes);
-    // A snapshot of more than the log holds is of another life of the log. To one that ends before
-    // the log begins batches are missing: it would take the next ones for out of order.
-    if (snapshot.ok() && snapshot->end >= log.start_offset() && snapshot->end <= log.end_offset()) {
+    // A snapshot that ends before the log begins lacks batches, and would reject the next ones.
+    const bool reaches_log = snapshot.ok() && snapshot->end >= log.start_offset();
+    if (reaches_log && snapshot->end <= log.end_offset()) {
       loaded = *std::move(snapshot);
+    } else if (reaches_log && log.start_offset() != Offset()) {
+      // The replica was catching up after a reset, or has lost its tail. The missing batches may
+      // never come, so the snapshot counts only for what precedes the log.
+      loaded.states = std::move(snapshot->states);
+      loaded.states.KeepProducersBefore(log.start_offset());
     }
   } else if (!absl::IsNotFound(bytes.status()) && !absl::IsDataLoss(bytes.status())) {
     return bytes.status();

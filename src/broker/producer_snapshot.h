@@ -34,9 +34,10 @@ std::string EncodeProducerSnapshot(const ProducerStates& states,
                                    const TransactionStates& transactions, Offset end);
 absl::StatusOr<LoadedProducers> DecodeProducerSnapshot(std::string_view bytes);
 
-// From the snapshot, if it fits the log, otherwise from the log's start. Damaged ranges are passed
-// over: their producers are then unknown, which accepts any sequence. Blocking. Errors: those of
-// the file system.
+// From the snapshot, if it fits the log, otherwise from the log's start. A snapshot that is ahead
+// of the log still supplies the producers that precede it. Damaged ranges are passed over: their
+// producers are then unknown, which accepts any sequence. Blocking. Errors: those of the file
+// system.
 absl::StatusOr<LoadedProducers> LoadProducers(env::FileSystem& fs, const log::Log& log,
                                               int64_t now_ms);
 

@@ -246,9 +246,20 @@ void ProducerStates::MoveToRecent(Producer& producer, int64_t producer_id) {
 }
 
 void ProducerStates::KeepIds(int64_t first, int64_t end) {
+  DropIf([&](int64_t id, const Producer&) { return id < first || id >= end; });
+}
+
+void ProducerStates::KeepProducersBefore(Offset offset) {
+  DropIf([&](int64_t, const Producer& producer) {
+    const Appended& last = producer.window.back();
+    return last.base_offset + last.record_count > offset;
+  });
+}
+
+void ProducerStates::DropIf(absl::FunctionRef<bool(int64_t id, const Producer&)> drops) {
   for (Places* places : {&recent_, &silent_}) {
     places->remove_if([&](const Place& place) {
-      if (first <= place.producer_id && place.producer_id < end) return false;
+      if (!drops(place.producer_id, producers_.at(place.producer_id))) return false;
       producers_.erase(place.producer_id);
       return true;
     });

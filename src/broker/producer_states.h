@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/types.h"
@@ -111,6 +112,9 @@ class ProducerStates {
   // Lets go of all whose ids are not in [first, end), but for those that are forgotten. Of states
   // that were decoded.
   void KeepIds(int64_t first, int64_t end);
+  // Drops the producers that have a batch from `offset` on, so that a replay from there can note
+  // them again. Of states that were decoded.
+  void KeepProducersBefore(Offset offset);
   // Above all ids, also of the forgotten.
   int64_t end_id() const;
 
@@ -145,6 +149,7 @@ class ProducerStates {
   static Appended Extend(Appended run, const Appended& next);
   static void KeepLast(Producer& producer, size_t batches);
   void MoveToRecent(Producer& producer, int64_t producer_id);
+  void DropIf(absl::FunctionRef<bool(int64_t id, const Producer&)> drops);
   void LetGo();
   void ForgetOldest(Places& places);
 
