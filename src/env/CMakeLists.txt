@@ -2,7 +2,7 @@ cairn_layer(env EXCEPTIONS
   SOURCES asio_datagram.cc asio_network.cc descriptor_sink.cc directory_store.cc event_loop.cc file_reaper.cc file_sink.cc files.cc
           host_port.cc limited_file_system.cc line_log.cc list_all.cc lmdb_pages.cc lmdb_store.cc missing_mount.cc new_name.cc object_store.cc
           overlay_file_system.cc ownership.cc posix_error.cc posix_file.cc posix_file_system.cc posix_lock.cc posix_owner.cc resolve.cc sync_pool.cc system_clock.cc
-          system_random.cc task_thread.cc text_file.cc timer_queue.cc waiting.cc worker_pool.cc
+          system_random.cc task_thread.cc text_file.cc timer_queue.cc waiting.cc worker_pool.cc blocking_connection.cc
   DEPENDS cairn::base absl::flat_hash_map absl::status absl::statusor absl::strings absl::inlined_vector
           absl::any_invocable absl::function_ref Boost::headers PkgConfig::lmdb Threads::Threads)
 # Asio's fences are beyond ThreadSanitizer (gcc refuses them); its mutexes order the same memory.
@@ -30,7 +30,7 @@ cairn_test(env
           key_value_store_test.cc limited_file_system_test.cc missing_mount_test.cc network_test.cc new_name_test.cc
           list_all_test.cc object_store_test.cc overlay_file_system_test.cc scope_test.cc user_workers_test.cc
           posix_file_system_test.cc posix_file_test.cc sync_pool_test.cc system_test.cc task_thread_test.cc
-          sim/sim_crash_test.cc sim/sim_executor_test.cc sim/sim_fault_test.cc sim/sim_network_test.cc ownership_test.cc
+          sim/sim_crash_test.cc sim/sim_executor_test.cc sim/sim_fault_test.cc sim/sim_network_test.cc ownership_test.cc blocking_connection_test.cc
   DEPENDS cairn::env_http cairn::env_testing)
 cairn_benchmark(event_loop_bench event_loop_bench.cc cairn::env)
 cairn_benchmark(sim_file_system_bench sim/sim_file_system_bench.cc cairn::env_sim)
