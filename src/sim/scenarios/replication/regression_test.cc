@@ -155,6 +155,38 @@ TEST_F(RegressionTest, ASnapshotThatIsNotStoredKeepsTheConfigurationOfTheOldLog)
   EXPECT_TRUE(RunUntil([&] { return Settled(); })) << cluster_.Unsettled(false);
 }
 
+// The leader's snapshot has the producers up to its high watermark, so it is ahead of the new log.
+TEST_F(RegressionTest, AReplicaThatRestartsWhileItCatchesUpKeepsItsProducers) {
+  ASSERT_NO_FATAL_FAILURE(CreatePartition(3));
+  const auto send = [&](const Machine* machine, int64_t producer, int32_t sequence) {
+    log::Batch batch = OneRecord("batch");
+    batch.producer_id = producer;
+    batch.producer_epoch = 0;
+    batch.base_sequence = sequence;
+    batch.from_kafka = batch.may_begin_anywhere = batch.is_newer_than_topic = true;
+    return Await([&](auto done) {
+      machine->node().host().Find(group_)->partition->Produce(batch, std::nullopt, done);
+    });
+  };
+  ASSERT_TRUE(send(leader_, 1, 0).ok());
+  ASSERT_NO_FATAL_FAILURE(LeaveFollowerBehind());
+  world_.network.SetLinkSpeed(follower_->host(), 64 << 10);
+  ASSERT_TRUE(StepUntil([&] { return Raft(follower_).log()->start_offset() > Offset(); }));
+  ASSERT_LT(Raft(follower_).log()->end_offset(), HighWatermark(third_));
+  follower_->Crash(false);
+  world_.network.SetLinkSpeed(follower_->host(), 64 << 20);
+  follower_->Boot();
+  ASSERT_TRUE(RunUntil([&] { return Settled(); }));
+  const Offset end = HighWatermark(follower_);
+  const Machine* const leading = Raft(third_).is_leader() ? third_ : leader_;
+  ASSERT_TRUE(Raft(leading).Transfer(follower_->node().id()).ok());
+  ASSERT_TRUE(RunUntil([&] { return Raft(follower_).serves(); }));
+
+  EXPECT_TRUE(send(follower_, 1, 0).ok());
+  EXPECT_EQ(HighWatermark(follower_), end) << "a retry was stored again";
+  EXPECT_EQ(send(follower_, 2, 1).code(), absl::StatusCode::kFailedPrecondition);
+}
+
 // The first configuration of the log names this node as the only voter.
 TEST_F(RegressionTest, AReturningReplicaDoesNotLeadByAnObsoleteConfiguration) {
   ASSERT_NO_FATAL_FAILURE(CreatePartition(1));
