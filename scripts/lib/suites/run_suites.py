@@ -186,10 +186,19 @@ def run_suite(suite: Suite, table: list[Suite], options: argparse.Namespace, bac
     return run
 
 
-def fits(suite: Suite, seconds_left: float) -> bool:
+def expected_seconds(suite: Suite) -> int:
     """Judges by the last pass. A suite without one may start while any time is left, or it would never get one."""
     last = read_passes().get(suite.name)
-    return (last.seconds if last else 0) < seconds_left
+    return last.seconds if last else 0
+
+
+def expected_to_fit(chosen: list[Suite], seconds_left: int) -> list[Suite]:
+    fitting = []
+    for suite in chosen:
+        if (seconds := expected_seconds(suite)) < seconds_left:
+            fitting.append(suite)
+            seconds_left -= seconds
+    return fitting
 
 
 def print_oldest_pass(table: list[Suite]) -> None:
@@ -223,7 +232,7 @@ def run_suites(chosen: list[Suite], table: list[Suite], options: argparse.Namesp
     deadline = time.monotonic() + 60 * int(options.minutes) if options.minutes else None
     try:
         for number, suite in enumerate(chosen, 1):
-            if deadline is not None and not fits(suite, deadline - time.monotonic()):
+            if deadline is not None and expected_seconds(suite) >= deadline - time.monotonic():
                 print(f"== {suite.name} ({number} of {len(chosen)}) does not fit in the remaining time", flush=True)
                 continue
             print(f"== {suite.name} ({number} of {len(chosen)})", flush=True)
@@ -256,6 +265,8 @@ def main() -> int:
     )
     chosen = choose(table, options)
     if options.dry_run:
+        if options.minutes:
+            chosen = expected_to_fit(chosen, 60 * int(options.minutes))
         print("Selected:", " ".join(suite.name for suite in chosen) or "no suite")
         return 0
     began = time.monotonic()
