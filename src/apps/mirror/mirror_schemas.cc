@@ -83,11 +83,11 @@ absl::Status MirrorSchemas::RemoveImportedTopic(const std::shared_ptr<Client>& c
     return absl::OkStatus();
 
   const base::MutexLock lock(mutex_);
-  CAIRN_RETURN_IF_ERROR(context_.Retry([&] { return source_.Read({}); }));
+  CAIRN_RETURN_IF_ERROR(context_.Retry([&source = source_] { return source.Read({}); }));
   // Only an import from the source has its IDs, and the source may not be this cluster.
-  const bool has_mirror_of_source = std::ranges::any_of(local, [this](const auto& topic) {
-    return topic.settings.mirror &&
-           topic.settings.mirror->source_cluster_id == source_.cluster_id();
+  const std::string& source_id = source_.cluster_id();
+  const bool has_mirror_of_source = std::ranges::any_of(local, [&](const auto& topic) {
+    return topic.settings.mirror && topic.settings.mirror->source_cluster_id == source_id;
   });
   if (!source_.has_topic() || !has_mirror_of_source) return absl::OkStatus();
 
