@@ -83,8 +83,8 @@ absl::Status MirrorSchemas::RemoveImportedTopic(const std::shared_ptr<Client>& c
     return absl::OkStatus();
 
   const base::MutexLock lock(mutex_);
-  SourceSchemas& locked_source = source_;  // clang does not see the lock inside a lambda
-  CAIRN_RETURN_IF_ERROR(context_.Retry([&] { return locked_source.Read({}); }));
+  CAIRN_RETURN_IF_ERROR(
+      context_.Retry([this]() CAIRN_REQUIRES(mutex_) { return source_.Read({}); }));
   // Only an import from the source has its IDs, and the source may not be this cluster.
   const std::string& source_id = source_.cluster_id();
   const bool has_mirror_of_source = std::ranges::any_of(local, [&](const auto& topic) {
