@@ -42,8 +42,8 @@ class QuorumAttack : public QuorumSimTest {
     for (const auto& [number, topic] : cluster_.Metadata()->metadata.topics) {
       for (size_t i = 0; i < topic.partitions.size(); ++i) {
         cluster::Reassign move{.topic = number};
-        auto& target = move.targets.emplace_back(PartitionId(static_cast<int32_t>(i)),
-                                                 topic.partitions[i].replicas);
+        auto& target = move.targets.emplace_back(cluster::Reassign::Target{
+            PartitionId(static_cast<int32_t>(i)), topic.partitions[i].replicas});
         const NodeId to = ids_[AnyMachines(1).front()];
         if (cluster::Contains(target.replicas, to)) continue;
         target.replicas[world_.dice.Below(target.replicas.size())] = to;
@@ -181,7 +181,8 @@ class PlannedQuorumAttackTest : public QuorumAttack {
     Create("t", {from});
     StartClients();
     cluster::Reassign move{.topic = topic()->number};
-    auto& target = move.targets.emplace_back(PartitionId(0), std::vector<NodeId>());
+    auto& target =
+        move.targets.emplace_back(cluster::Reassign::Target{PartitionId(0), std::vector<NodeId>()});
     for (const size_t number : to) target.replicas.push_back(ids_[number]);
     cluster_.Order(move);
 
