@@ -164,7 +164,7 @@ TEST_F(RegressionTest, AReplicaThatRestartsWhileItCatchesUpKeepsItsProducers) {
     batch.producer_epoch = 0;
     batch.base_sequence = sequence;
     batch.from_kafka = batch.may_begin_anywhere = batch.is_newer_than_topic = true;
-    return Await([&](auto done) {
+    return Await([&](const auto& done) {
       machine->node().host().Find(group_)->partition->Produce(batch, std::nullopt, done);
     });
   };
