@@ -10,6 +10,7 @@
 #include "cluster/plan/share_settings.h"
 #include "groups/share/job_reader.h"
 #include "log/v1/log.pb.h"
+#include "sim/client.h"
 #include "sim/clients/http_caller.h"
 
 namespace cairn::sim {
