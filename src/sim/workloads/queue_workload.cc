@@ -20,8 +20,6 @@ namespace {
 
 constexpr int64_t kQueueStartMs = 30'000;
 constexpr int64_t kQueueDrainMs = 120'000;
-// A node with 4 KiB for responses delivers one batch at a time, and its reads wait in turn.
-constexpr int64_t kStarvedDrainMs = 1'200'000;
 constexpr int64_t kQueueLookMs = 200;
 constexpr size_t kQueueScanBytes = 1 << 20;
 
@@ -54,6 +52,12 @@ absl::Status VisitJobRecords(broker::Partition& log, Offset from, const RecordVi
     }
     from = read.entries.back().header.end_offset();
   }
+}
+
+int64_t FinishedOffsetsIn(const groups::QueueReport& report) {
+  int64_t offsets = 0;
+  for (const groups::QueuePartition& one : report.partitions) offsets += one.start;
+  return offsets;
 }
 
 class QueueWorkload final : public FeatureWorkload {
@@ -107,15 +111,28 @@ class QueueWorkload final : public FeatureWorkload {
     queue_->drains = team_->drains = true;
     report_->reset();
     std::string missing = "its coordinator does not answer";
-    world_.Expect(
-        HasStarvedNode() ? kStarvedDrainMs : kQueueDrainMs, "the queue has not drained",
-        [&] {
-          if (!team_->is_declared) return std::string("the team has no queue");
-          if (!team_->owed.empty()) return "the team waits for " + *team_->owed.begin();
-          if (const auto report = PollReport()) missing = CheckDrained(*report);
-          return missing;
-        },
-        kQueueLookMs);
+    const auto find_missing = [&] {
+      if (!team_->is_declared) return std::string("the team has no queue");
+      if (!team_->owed.empty()) return "the team waits for " + *team_->owed.begin();
+      if (const auto report = PollReport()) {
+        finished_offsets_ = std::max(finished_offsets_, FinishedOffsetsIn(*report));
+        missing = CheckDrained(*report);
+      }
+      return missing;
+    };
+
+    // A node with 4 KiB for responses delivers one batch at a time, so the time that the queue
+    // needs grows with its backlog. It gets more time for as long as it advances.
+    bool is_drained = false;
+    for (bool has_advanced = HasStarvedNode(); has_advanced && !is_drained;) {
+      const size_t owed = team_->owed.size();
+      const int64_t finished = finished_offsets_;
+      is_drained = world_.RunUntil(kQueueDrainMs, find_missing, kQueueLookMs);
+      has_advanced = team_->owed.size() < owed || finished_offsets_ > finished;
+    }
+    if (!is_drained) {
+      world_.Expect(kQueueDrainMs, "the queue has not drained", find_missing, kQueueLookMs);
+    }
     queue_->drains = team_->drains = false;
   }
 
@@ -233,6 +250,7 @@ class QueueWorkload final : public FeatureWorkload {
   const std::shared_ptr<SimQueue> queue_ =
       std::make_shared<SimQueue>(SimQueue{GroupInFirstPartition("queue"), JobHistory(world_)});
   const std::shared_ptr<TeamJobs> team_ = std::make_shared<TeamJobs>();
+  int64_t finished_offsets_ = 0;  // the most that a report has shown
   // Shared with pending calls.
   const std::shared_ptr<std::optional<groups::QueueReport>> report_ =
       std::make_shared<std::optional<groups::QueueReport>>();
