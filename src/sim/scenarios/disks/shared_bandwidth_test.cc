@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "cluster/node/reassignments.h"
+#include "cluster/plan/balance_report.h"
 #include "consensus/raft/disk_reserve.h"
 #include "env/worker_pool.h"
 #include "sim/clients/kafka_connection.h"
