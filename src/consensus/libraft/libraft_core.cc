@@ -219,8 +219,14 @@ void LibraftCore::StepAside(std::string reason) {
 void LibraftCore::OnCompacted(Index index, int64_t now_ms) {
   if (closed_ || installing_ || index <= snapshot_index()) return;
   Advance(now_ms);
-  CAIRN_CHECK(index <= commit_ && index.value() <= raft_.last_stored,
-              "retention removed what is not committed or not durable");
+  CAIRN_CHECK(index.value() <= raft_.last_stored, "retention removed what is not durable");
+  // The commit may be older than this core. As in Start, the log's start proves it. Waiting for
+  // another commit could take forever, because a follower that it needs may need the snapshot.
+  if (index > commit_) {
+    raft_.commit_index = index.value();
+    AnnounceCommit();
+    if (closed_) return;
+  }
   const auto in_force = std::prev(configurations_.upper_bound(index));
   raft_event event{};
   event.type = RAFT_SNAPSHOT;
@@ -231,6 +237,7 @@ void LibraftCore::OnCompacted(Index index, int64_t now_ms) {
   configurations_.erase(configurations_.begin(), in_force);
   terms_.Compact(index);
   MustStep(event, "compact");
+  PollReads();
 }
 
 // ---- requests ----

@@ -427,15 +427,14 @@ void RaftReplica::RunOnLog(LogOperation operation, absl::AnyInvocable<void(absl:
       log_, [log = log_, operation = std::move(operation)]() mutable { return operation(*log); },
       [self = shared_from_this(), epoch = epoch_,
        done = std::move(done)](absl::Status status) mutable {
-        if (epoch == self->epoch_ && self->Writes()) {
+        if (self->Writes()) {
           // After a success, a failure belongs to later work, which reports it with its cause.
-          if (!status.ok() && self->log_->failed()) {
+          if (epoch == self->epoch_ && !status.ok() && self->log_->failed()) {
             self->OnDiskError(status);
           } else if (const Index first = self->log_->first_index();
                      !self->resetting_ && first > self->core_->snapshot_index() + 1 &&
-                     // After a disk fault the core is new, and may not know yet that what was
-                     // committed before, and is deleted now, is. The next operation tells it.
-                     first - 1 <= std::min(self->core_->commit_index(), self->persisted_)) {
+                     first - 1 <= self->persisted_) {
+            // Also a core that began during the operation: no later one may follow to tell it.
             self->core_->OnCompacted(first - 1, self->NowMs());
             self->Drain();
           }

@@ -108,6 +108,58 @@ TEST_F(FreeingSpaceTest, RecordsExpireAfterARestartThatLeavesThePartitionWithout
   EXPECT_TRUE(RunLonger([&] { return TryProduce(group); }));
 }
 
+// A restarted leader deletes records that only its producer snapshot proves to be committed. One
+// follower is down, and the other lacks these records and has no space for them.
+class DeletionWithoutACommitTest : public FreeingSpaceTest {
+ protected:
+  void SetUp() override {
+    constexpr int kRecords = 150;
+    ASSERT_NO_FATAL_FAILURE(FreeingSpaceTest::SetUp());
+    ASSERT_NO_FATAL_FAILURE(Create("t", 1));
+    world_.fabric.RunFor(15 * kSecond);  // the preferred leader takes over
+    group_ = Find("t").group(0);
+    const size_t at = *cluster_.MachineOf(cluster_.machine(0).node().LeaderOf(group_));
+    leader_ = &cluster_.machine(at);
+    Machine& lagging = cluster_.machine((at + 1) % 3);
+    absent_ = &cluster_.machine((at + 2) % 3);
+
+    lagging.SetFreeBytes(consensus::kLastReservedBytes);
+    ASSERT_NO_FATAL_FAILURE(Fill("t", kRecords));
+    world_.fabric.RunFor(15 * kSecond);  // producers are saved
+    for (size_t i = 0; i < cluster_.size(); ++i) cluster_.machine(i).Crash(false);
+    for (Machine* machine : {leader_, &lagging}) {
+      machine->Boot();
+      machine->SetFreeBytes(consensus::kLastReservedBytes);
+    }
+    world_.fabric.RunFor(10 * kSecond);
+    // The new replicas are the first to find the disks full.
+    leader_->node().CreateTopic("new", 1, 2, {}, [](const auto&) {});
+    world_.fabric.RunFor(5 * kSecond);
+    ASSERT_EQ(leader_->node().OpenPartition(group_)->high_watermark(), Offset(0));
+
+    DeleteRecords("t", Offset(kRecords));
+    ASSERT_TRUE(RunLonger([&] { return StoredBytes(at, "t") < kRecordBytes; }));
+  }
+
+  GroupId group_;
+  Machine* leader_ = nullptr;
+  Machine* absent_ = nullptr;
+};
+
+TEST_F(DeletionWithoutACommitTest, TheLaggingFollowerCatchesUpAfterTheNextCommit) {
+  SetAllFree(UINT64_MAX);
+  world_.fabric.RunFor(30 * kSecond);  // retention finishes its work on the log
+  absent_->Boot();
+  EXPECT_TRUE(RunLonger([&] { return Settled(); })) << WhatIsSaidBy(0);
+}
+
+TEST_F(DeletionWithoutACommitTest, WritesResumeWithoutTheAbsentFollower) {
+  SetAllFree(UINT64_MAX);
+  EXPECT_TRUE(RunLonger([&] { return leader_->node().host().Find(group_)->serves(); }));
+  absent_->Boot();
+  EXPECT_TRUE(RunLonger([&] { return TryProduce(group_); }));
+}
+
 // The periodic pass comes only after 10 MB.
 TEST_F(FreeingSpaceTest, ALogKeepsItsSizeLimitBetweenPasses) {
   constexpr int64_t kLimitBytes = 1 << 20;
