@@ -311,9 +311,30 @@ absl::Status Log::CutFiles(Index from) {
   return active_->TruncateSuffix(from);
 }
 
+absl::Status Log::CheckEndCommitted(const Segment& segment) const {
+  const Index last = segment.end_index() - 1;
+  if (last <= committed_ || damaged()) return absl::OkStatus();
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<Entry> entries, ReadByIndex(last, last + 1, 1));
+  if (!entries.empty() && entries.back().header.kind == EntryKind::kBatch) return absl::OkStatus();
+  return absl::UnavailableError(
+      base::StrCat("the segment that ends at offset ", segment.end_offset().value(),
+                   " stays until its last entry is known to be committed"));
+}
+
 absl::Status Log::DeletePrefix(Offset offset) {
   const env::ExclusiveUse writer(this);
   CAIRN_RETURN_IF_ERROR(CheckWritable());
+  for (const auto& segment : sealed_segments()) {
+    if (segment->end_offset() != offset) continue;
+    if (const absl::Status committed = CheckEndCommitted(*segment); !committed.ok()) {
+      CAIRN_RETURN_IF_ERROR(MoveStart(segment->base_offset()));
+      return committed;
+    }
+  }
+  return MoveStart(offset);
+}
+
+absl::Status Log::MoveStart(Offset offset) {
   if (offset <= start_.offset) return RemoveVictims();
   if (offset > end_offset()) {
     return absl::OutOfRangeError(base::StrCat("cannot start the log at offset ", offset.value(),

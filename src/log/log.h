@@ -158,11 +158,17 @@ class Log {
   // Moves the start to `offset` (at most end_offset()) and removes the segments wholly before it,
   // also those that an earlier call could not remove. After an error of the removal the start has
   // moved, and the log stays usable.
+  // UNAVAILABLE: the start is before a segment that has to stay; see NoteCommitted.
   absl::Status DeletePrefix(Offset offset);
 
   // As DeletePrefix. If that leaves no record, it also replaces the last segment by an empty one,
   // after the earlier segments have made room for it.
   absl::Status Trim(Offset offset);
+  // A segment may end with entries that have no records, and that its end offset therefore does not
+  // prove to be committed. If one of them is after `index`, DeletePrefix and Trim at that offset
+  // keep the segment, because TruncateSuffix could not remove the entry later. All entries count as
+  // committed until the first call, and in a damaged log, whose repair may need the removal.
+  void NoteCommitted(Index index) { committed_ = index; }
   // Whether files that are no longer part of the log could not be removed. Trim tries again.
   bool has_leftovers() const { return has_leftovers_.load(std::memory_order_acquire); }
 
@@ -307,6 +313,8 @@ class Log {
   absl::Status RemoveOrphanIndexes(const std::vector<env::DirectoryEntry>& names);
   absl::Status RemoveSegmentFiles(Offset base);
   absl::Status RemoveVictims();
+  absl::Status MoveStart(Offset offset);
+  absl::Status CheckEndCommitted(const Segment& segment) const;
   absl::StatusOr<std::shared_ptr<Segment>> CreateSegment(Offset base_offset, Index base_index,
                                                          Term base_term);
   absl::Status AppendSegment(Offset base_offset, Index base_index, Term base_term);
@@ -363,6 +371,7 @@ class Log {
   bool awaits_checkpoint_ = false;  // set and cleared by LogSyncer
   // A write of the start failed: the old or the new start may be durable.
   bool start_unsure_ = false;
+  Index committed_{UINT64_MAX};
   std::vector<Offset> victims_;  // bases of segments that are out of the log, and to be removed
   std::atomic<bool> has_leftovers_{false};  // whether victims_ is not empty
   TailCache::LogId cache_id_ = 0;

@@ -18,10 +18,11 @@ absl::Status Log::Trim(Offset offset) {
   if (!empties_last) return DeletePrefix(offset);
 
   // A file that cannot be removed must not keep the later ones.
-  absl::Status status = DeletePrefix(last_base);
+  absl::Status status = MoveStart(last_base);
   if (failed_) return status;
+  CAIRN_RETURN_IF_ERROR(CheckEndCommitted(*active_));
   CAIRN_RETURN_IF_ERROR(Roll());
-  status.Update(DeletePrefix(offset));
+  status.Update(MoveStart(offset));
   return status;
 }
 

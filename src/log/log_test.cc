@@ -64,6 +64,36 @@ TEST_F(LogTest, BarriersTakeAnIndexButNoOffset) {
   EXPECT_EQ(terms[1].first_index, Index(2));
 }
 
+TEST_F(LogTest, ASegmentThatEndsWithABarrierStaysUntilThatIsCommitted) {
+  for (const bool is_sealed : {false, true}) {
+    const Offset start = log_->start_offset();
+    ASSERT_TRUE(Append("a").ok());
+    const Offset end = log_->end_offset();
+    const Index index = log_->end_index();
+    const Entry barrier = MakeControlEntry(EntryKind::kBarrier, "", index, term_, end, 0);
+    ASSERT_TRUE(log_->Write({&barrier, 1}).ok());
+    if (is_sealed) {
+      ASSERT_TRUE(log_->SealBefore(end).ok());
+    }
+
+    log_->NoteCommitted(index - 1);
+    EXPECT_TRUE(absl::IsUnavailable(log_->Trim(end)));
+    EXPECT_EQ(log_->start_offset(), start);
+    EXPECT_LT(log_->first_index(), index);
+
+    log_->NoteCommitted(index);
+    EXPECT_TRUE(log_->Trim(end).ok());
+    EXPECT_EQ(log_->first_index(), index + 1);
+  }
+}
+
+TEST_F(LogTest, TheEndOffsetOfALastBatchProvesItsCommit) {
+  ASSERT_TRUE(Append("a").ok());
+  log_->NoteCommitted(Index());
+  EXPECT_TRUE(log_->Trim(log_->end_offset()).ok());
+  EXPECT_EQ(log_->first_index(), log_->end_index());
+}
+
 TEST_F(LogTest, FindsTheFirstRecordAtOrAfterATimestamp) {
   for (int i = 0; i < 200; ++i) ASSERT_TRUE(Append(std::string(1000, 'x'), 3, 1000 + i * 10).ok());
   const Offset end = log_->end_offset();

@@ -424,7 +424,11 @@ void RaftReplica::RunOnLog(LogOperation operation, absl::AnyInvocable<void(absl:
     return;
   }
   dependencies_.group_commit->Run(
-      log_, [log = log_, operation = std::move(operation)]() mutable { return operation(*log); },
+      log_,
+      [log = log_, committed = committed_here(), operation = std::move(operation)]() mutable {
+        log->NoteCommitted(committed);
+        return operation(*log);
+      },
       [self = shared_from_this(), epoch = epoch_,
        done = std::move(done)](absl::Status status) mutable {
         if (self->Writes()) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <utility>
 
 #include "cluster/replicas/retention.h"
 #include "consensus/raft/disk_reserve.h"
@@ -114,8 +115,9 @@ class DeletionWithoutACommitTest : public FreeingSpaceTest {
  protected:
   void SetUp() override {
     constexpr int kRecords = 150;
+    constexpr int64_t kSegmentBytes = 200'000;
     ASSERT_NO_FATAL_FAILURE(FreeingSpaceTest::SetUp());
-    ASSERT_NO_FATAL_FAILURE(Create("t", 1));
+    ASSERT_NO_FATAL_FAILURE(Create("t", 1, {.segment_bytes = kSegmentBytes}));
     world_.fabric.RunFor(15 * kSecond);  // the preferred leader takes over
     group_ = Find("t").group(0);
     const size_t at = *cluster_.MachineOf(cluster_.machine(0).node().LeaderOf(group_));
@@ -137,8 +139,8 @@ class DeletionWithoutACommitTest : public FreeingSpaceTest {
     world_.fabric.RunFor(5 * kSecond);
     ASSERT_EQ(leader_->node().OpenPartition(group_)->high_watermark(), Offset(0));
 
-    DeleteRecords("t", Offset(kRecords));
-    ASSERT_TRUE(RunLonger([&] { return StoredBytes(at, "t") < kRecordBytes; }));
+    DeleteRecords("t", Offset(kRecords - 1));
+    ASSERT_TRUE(RunLonger([&] { return StoredBytes(at, "t") < 2 * kSegmentBytes; }));
   }
 
   GroupId group_;
@@ -158,6 +160,48 @@ TEST_F(DeletionWithoutACommitTest, WritesResumeWithoutTheAbsentFollower) {
   EXPECT_TRUE(RunLonger([&] { return leader_->node().host().Find(group_)->serves(); }));
   absent_->Boot();
   EXPECT_TRUE(RunLonger([&] { return TryProduce(group_); }));
+}
+
+// A leader is cut off with its first entry, which follows the deleted records in their segment.
+TEST_F(FreeingSpaceTest, ADeletionKeepsAnEntryThatAnotherLeaderMayReplace) {
+  constexpr int kRecords = 10;
+  ASSERT_NO_FATAL_FAILURE(Create("t", 1));
+  world_.fabric.RunFor(15 * kSecond);  // the preferred leader takes over
+  const GroupId group = Find("t").group(0);
+  for (const size_t at : cluster_.InService()) {
+    cluster_.machine(at).SetLastingFault({{env::SimOp::kRename, "producers.snapshot"}});
+  }
+  ASSERT_NO_FATAL_FAILURE(Fill("t", kRecords));
+  DeleteRecords("t", Offset(kRecords));
+  world_.fabric.RunFor(kSecond);
+
+  const size_t old = *cluster_.MachineOf(cluster_.machine(0).node().LeaderOf(group));
+  cluster_.machine(old).Crash(false);
+  const auto leads = [&](size_t at) {
+    return cluster_.machine(at).node().host().Find(group)->replica->is_leader();
+  };
+  size_t cut = (old + 1) % 3;
+  size_t other = (old + 2) % 3;
+  for (int step = 0; step < 1'000'000 && !leads(cut); ++step) {
+    world_.fabric.RunFor(kSecond / 50'000);
+    if (leads(other)) std::swap(cut, other);
+  }
+  ASSERT_TRUE(leads(cut));
+  cluster_.machine(other).Crash(false);
+  cluster_.machine(cut).SetLastingFault(std::nullopt);
+  world_.fabric.RunFor(20 * kSecond);
+
+  for (const size_t at : {old, other}) {
+    world_.network.CutBoth(cluster_.machine(cut).host(), cluster_.machine(at).host());
+    cluster_.machine(at).Boot();
+  }
+  world_.fabric.RunFor(20 * kSecond);
+  world_.network.HealAll();
+  EXPECT_TRUE(RunLonger([&] { return StoredBytes(cut, "t") < kRecordBytes; }));
+  ASSERT_NO_FATAL_FAILURE(Fill("t", 1));
+  const auto partition = cluster_.machine(cut).node().OpenPartition(group);
+  EXPECT_TRUE(RunLonger([&] { return partition->high_watermark() > Offset(kRecords); }))
+      << WhatIsSaidBy(0);
 }
 
 // The periodic pass comes only after 10 MB.
