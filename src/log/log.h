@@ -158,16 +158,16 @@ class Log {
   // Moves the start to `offset` (at most end_offset()) and removes the segments wholly before it,
   // also those that an earlier call could not remove. After an error of the removal the start has
   // moved, and the log stays usable.
-  // UNAVAILABLE: the start is before a segment that has to stay; see NoteCommitted.
+  // UNAVAILABLE: a segment has to stay, so the start moved only up to it; see NoteCommitted.
   absl::Status DeletePrefix(Offset offset);
 
   // As DeletePrefix. If that leaves no record, it also replaces the last segment by an empty one,
   // after the earlier segments have made room for it.
   absl::Status Trim(Offset offset);
-  // A segment may end with entries that have no records, and that its end offset therefore does not
-  // prove to be committed. If one of them is after `index`, DeletePrefix and Trim at that offset
-  // keep the segment, because TruncateSuffix could not remove the entry later. All entries count as
-  // committed until the first call, and in a damaged log, whose repair may need the removal.
+  // Declares the entries up to `index` committed. An offset proves nothing about entries without
+  // records. So DeletePrefix and Trim at a segment's end keep that segment if its last entry is one
+  // of those and comes after `index`. All entries count as committed before the first call, and in
+  // a damaged log, whose repair may need the removal. Only the log's writer may call this.
   void NoteCommitted(Index index) { committed_ = index; }
   // Whether files that are no longer part of the log could not be removed. Trim tries again.
   bool has_leftovers() const { return has_leftovers_.load(std::memory_order_acquire); }
