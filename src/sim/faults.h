@@ -103,6 +103,8 @@ class Faults {
   void Restart(size_t number, int64_t low_ms, int64_t high_ms);
   // A disk was lost, and the cluster has not healed yet.
   bool losing() const { return losing_; }
+  // Whether Heal has ended the faults.
+  bool healed() const { return healed_; }
 
  private:
   void Next();

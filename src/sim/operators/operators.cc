@@ -25,6 +25,12 @@ constexpr size_t kMostCopies = 4;
 
 const auto kIgnore = [](const absl::StatusOr<cluster::CommandResult>&) {};
 
+bool HasMemberNamed(const cluster::Metadata& metadata, const std::string& name) {
+  return std::ranges::any_of(metadata.nodes, [&](const auto& node) {
+    return node.second.is_member() && node.second.description.name == name;
+  });
+}
+
 }  // namespace
 
 // ---- machines come and go ----
@@ -87,6 +93,13 @@ void Operators::LookAfterEnded() {
     Machine& machine = cluster_.machine(i);
     if (machine.ended() == cluster::NodeEnd::kOtherCluster) machine.Retire();
     if (!machine.works() || !cluster_.Belongs(machine)) continue;
+    if (faults_.healed() && IsStranded(machine, view->metadata)) {
+      world_.Note(machine.name() + " restarts with the current addresses");
+      machine.Crash(false);
+      TellWhereOthersAre(i);
+      machine.Boot();
+      continue;
+    }
     if (machine.node().id().value() != 0) lost_.erase(i);
     const auto* info = view->metadata.FindNode(machine.node().id());
     if (info == nullptr || info->is_member()) continue;
@@ -168,6 +181,19 @@ void Operators::TellWhereOthersAre(size_t number) {
   }
   cluster_.machine(number).Tell(std::move(addresses));
   cluster_.machine(number).SetFounding(Machine::Founding::kNever);
+}
+
+// Whether the node has not joined, and no machine is at any of its join addresses. A real node
+// hears of the new addresses through gossip, which is not simulated.
+bool Operators::IsStranded(const Machine& machine, const cluster::Metadata& metadata) const {
+  const std::vector<std::string>& addresses = machine.join_addresses();
+  if (addresses.empty() || machine.node().controller_replica() != nullptr ||
+      HasMemberNamed(metadata, machine.name())) {
+    return false;
+  }
+  return std::ranges::none_of(cluster_.InService(), [&](size_t other) {
+    return std::ranges::count(addresses, cluster_.machine(other).address()) > 0;
+  });
 }
 
 // ---- data directories ----
@@ -276,10 +302,7 @@ void Operators::Heal() {
   installation_.reset();
   // It may have given way and joined. Only Faults::Lose decides when a member may lose its disk.
   const auto view = cluster_.Metadata();
-  const auto is_this = [&](const auto& node) {
-    return node.second.is_member() && node.second.description.name == machine.name();
-  };
-  if (view == nullptr || std::ranges::none_of(view->metadata.nodes, is_this)) machine.Retire();
+  if (view == nullptr || !HasMemberNamed(view->metadata, machine.name())) machine.Retire();
 }
 
 // ---- topics ----
