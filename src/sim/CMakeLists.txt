@@ -31,6 +31,7 @@ cairn_test(sim OPTIMIZED
           scenarios/membership/starting_node_test.cc
           scenarios/quorums/lost_quorum_test.cc scenarios/quorums/node_lifecycle_test.cc scenarios/quorums/quorum_attack_test.cc
           scenarios/records/archived_log_test.cc scenarios/records/deleted_records_test.cc scenarios/records/kafka_fetch_test.cc
+          scenarios/records/kafka_low_watermark_test.cc
           scenarios/records/open_transaction_test.cc scenarios/records/read_contract_test.cc scenarios/records/read_source_test.cc scenarios/records/wrong_clock_test.cc
           scenarios/replication/broken_link_test.cc
           scenarios/replication/cut_network_test.cc scenarios/replication/new_leader_test.cc scenarios/replication/new_topic_test.cc

@@ -8,6 +8,7 @@
 #include "base/strings.h"
 #include "cluster/plan/group_id.h"
 #include "kafka_rpc/handlers.h"
+#include "kafka_rpc/records/log_starts.h"
 #include "kafka_rpc/records/target.h"
 #include "operations/context.h"
 
@@ -34,7 +35,7 @@ class RecordDeletion : public std::enable_shared_from_this<RecordDeletion> {
       DeleteRecordsResponse::Topic& row = response_.topics.emplace_back();
       row.name = topic.name;
 
-      // The rows must not move: `accepted_` points to them.
+      // The rows must not move: `rows_` points to them.
       row.partitions.resize(topic.partitions.size());
       for (size_t i = 0; i < topic.partitions.size(); ++i) {
         row.partitions[i].partition = topic.partitions[i].partition;
@@ -49,16 +50,11 @@ class RecordDeletion : public std::enable_shared_from_this<RecordDeletion> {
                                  call_->client().pool_user()),
         [self = shared_from_this()](const absl::Status& status) {
           env::Executor& loop = self->call_->loop();
-          loop.Post([self, status] { self->Answer(status); });
+          loop.Post([self, status] { self->OnDeleted(status); });
         });
   }
 
  private:
-  struct Accepted {
-    std::shared_ptr<broker::Partition> partition;
-    DeleteRecordsResponse::Partition* row;
-  };
-
   ErrorCode Accept(const TargetFinder& finder, std::string_view topic,
                    const DeleteRecordsRequest::Partition& asked,
                    DeleteRecordsResponse::Partition& row) {
@@ -83,16 +79,27 @@ class RecordDeletion : public std::enable_shared_from_this<RecordDeletion> {
     places_.push_back({.topic = cluster::TopicOf(target.group),
                        .partition = PartitionId(asked.partition),
                        .before = is_within ? Offset(static_cast<uint64_t>(asked.offset)) : end});
-    accepted_.push_back({std::move(target.partition), &row});
+    partitions_.push_back(std::move(target.partition));
+    rows_.push_back(&row);
     return ErrorCode::kNone;
   }
 
-  void Answer(const absl::Status& status) {
-    for (const Accepted& accepted : accepted_) {
-      accepted.row->error = Code(CodeOf(status));
-      if (status.ok()) {
-        accepted.row->log_start = static_cast<int64_t>(accepted.partition->log_start().value());
-      }
+  void OnDeleted(const absl::Status& status) {
+    if (status.ok()) {
+      AwaitLogStarts(call_->loop(), partitions_,
+                     [self = shared_from_this()](const LogStarts& found) { self->Answer(found); });
+      return;
+    }
+    for (DeleteRecordsResponse::Partition* row : rows_) row->error = Code(CodeOf(status));
+    call_->Answer(response_);
+  }
+
+  // The deletion proves that a log begins no earlier than requested, even if its start is unknown,
+  // or comes from a new leader that has not applied the deletion yet.
+  void Answer(const LogStarts& found) {
+    for (size_t i = 0; i < rows_.size(); ++i) {
+      const Offset start = std::max(places_[i].before, found[i].value_or(Offset()));
+      rows_[i]->log_start = static_cast<int64_t>(start.value());
     }
     call_->Answer(response_);
   }
@@ -102,8 +109,9 @@ class RecordDeletion : public std::enable_shared_from_this<RecordDeletion> {
   const DeleteRecordsRequest request_;
   DeleteRecordsResponse response_;
   std::vector<cluster::DeleteRecords::Place> places_;
-  // Has one element for each element of `places_`.
-  std::vector<Accepted> accepted_;
+  // These have one element for each element of `places_`.
+  std::vector<std::shared_ptr<broker::Partition>> partitions_;
+  std::vector<DeleteRecordsResponse::Partition*> rows_;
 };
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "cluster/archive/archive_reads.h"
 #include "env/scope.h"
 #include "kafka_rpc/handlers.h"
+#include "kafka_rpc/records/log_starts.h"
 #include "kafka_rpc/records/target.h"
 #include "log/records.h"
 
@@ -32,9 +33,6 @@ constexpr int64_t kLargestTime = -3;
 constexpr int64_t kEarliestLocal = -4;  // It asks for the first record on the local disk.
 constexpr int64_t kLatestArchived = -5;
 constexpr int64_t kEarliestUnarchived = -6;
-
-// How long a request waits for the archive's start. Clients retry afterwards.
-constexpr int64_t kStartWaitNs = 2'000'000'000;
 
 // The longest step of the search for the largest time, about 35 years.
 constexpr int64_t kMaxTimeStep = int64_t{1} << 40;
@@ -140,9 +138,7 @@ ListOffsetsResponse::Partition FindOffset(cluster::Node& node,
     out.offset = static_cast<int64_t>(target.partition->high_watermark().value());
     out.leader_epoch = target.leads.term.value();
   } else if (asked.timestamp == kEarliest) {
-    const bool is_current = target.partition->IsStartCurrent();
-    const auto start = target.partition->Find(broker::LogPlace::Start());
-    if (is_current && start.ok()) {
+    if (const auto start = CurrentStart(*target.partition)) {
       out.offset = static_cast<int64_t>(start->value());
     } else {
       place = broker::LogPlace::Start();
@@ -297,38 +293,20 @@ class OffsetListing : public std::enable_shared_from_this<OffsetListing> {
 
   // These rows keep their retriable error unless the start becomes known in time.
   void AwaitStarts() {
-    awaited_starts_ = starts_.size();
-    if (starts_.empty()) return ReadTimes();
-
-    env::Executor& loop = listing_.call->loop();
-    const auto self = shared_from_this();
-    start_timer_ = loop.PostAfter(kStartWaitNs, [self] {
-      self->awaited_starts_ = 0;
-      self->ReadTimes();
-    });
-
-    for (const PendingRow& pending : starts_) {
-      pending.partition->AwaitPlace(
-          pending.wanted, broker::EndIs::kAny,
-          env::On(loop, [weak = weak_from_this(), &pending](const absl::Status& status) {
-            if (const auto listing = weak.lock()) listing->OnStart(pending, status);
-          }));
-    }
+    std::vector<std::shared_ptr<broker::Partition>> partitions;
+    partitions.reserve(starts_.size());
+    for (const PendingRow& pending : starts_) partitions.push_back(pending.partition);
+    AwaitLogStarts(listing_.call->loop(), partitions,
+                   [self = shared_from_this()](const LogStarts& found) { self->OnStarts(found); });
   }
 
-  void OnStart(const PendingRow& pending, const absl::Status& status) {
-    if (awaited_starts_ == 0) return;
-
-    const absl::StatusOr<Offset> start =
-        status.ok() ? pending.partition->Find(pending.wanted) : status;
-    if (start.ok()) {
-      RowOf(pending).error = Code(ErrorCode::kNone);
-      RowOf(pending).offset = static_cast<int64_t>(start->value());
+  void OnStarts(const LogStarts& found) {
+    for (size_t i = 0; i < found.size(); ++i) {
+      const std::optional<Offset>& start = found[i];
+      if (!start) continue;
+      RowOf(starts_[i]).error = Code(ErrorCode::kNone);
+      RowOf(starts_[i]).offset = static_cast<int64_t>(start->value());
     }
-
-    --awaited_starts_;
-    if (awaited_starts_ > 0) return;
-    listing_.call->loop().Cancel(start_timer_);
     ReadTimes();
   }
 
@@ -373,8 +351,6 @@ class OffsetListing : public std::enable_shared_from_this<OffsetListing> {
 
   Listing<ListOffsetsRequest, ListOffsetsResponse> listing_;
   std::vector<PendingRow> starts_;
-  size_t awaited_starts_ = 0;
-  env::Executor::TimerId start_timer_ = 0;
   std::vector<PendingRow> timed_;
   size_t next_ = 0;
 };
