@@ -369,7 +369,9 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
             shortage_reporter_->TellShortage(loss_acceptance_->Troubles());
             repair_service_->Poll();
             if (core_.gate->misses_changes() && core_.gate->waiting_ms() == 0) {
-              core_.gate->Confirm([](const MetadataGate::View& /*newest*/) {});
+              core_.gate->Confirm([this](const MetadataGate::View& newest) {
+                core_.arranger->FollowDeletions(newest->metadata);
+              });
             }
             core_.compactor->Poll(core_.gate->newest()->metadata,
                                   Has(core_.metadata()->metadata, feature::kCompaction));

@@ -94,6 +94,17 @@ void Arranger::Follow(std::shared_ptr<const MetadataView> view) {
       });
 }
 
+void Arranger::FollowDeletions(const Metadata& newest) const {
+  for (const auto& hosted : dependencies_.host->All()) {
+    const Topic* const topic = newest.FindTopic(TopicOf(hosted->spec.group));
+    const PartitionInfo* const partition = newest.FindPartition(hosted->spec.group);
+    const bool is_same = partition != nullptr && topic->id == hosted->spec.topic.id;
+    if (is_same && hosted->partition != nullptr) {
+      hosted->partition->DeleteBefore(partition->deleted_before);
+    }
+  }
+}
+
 void Arranger::Tidy() {
   CAIRN_DCHECK_ON(*dependencies_.loop);
   for (auto& [group, looks] : asking_) ++looks;

@@ -69,6 +69,8 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
 
   // The metadata changed.
   void Follow(std::shared_ptr<const MetadataView> view);
+  // Applies the deletions of records in `newest`, which the node's own metadata may lack.
+  void FollowDeletions(const Metadata& newest) const;
   // Retries unfinished steps. Call it about once a second.
   void Tidy();
   // Reopens a replica after the repair of its log, or after an accepted loss.

@@ -199,21 +199,57 @@ TEST_F(MetadataGateTest, RetentionWaitsForAControllerAndWhySaysSo) {
 }
 
 // The parameter says whether the controller's log still has its beginning.
-class FrozenMetadataTest : public MetadataGateTest, public testing::WithParamInterface<bool> {};
+class FrozenMetadataTest : public MetadataGateTest, public testing::WithParamInterface<bool> {
+ protected:
+  void FillDisk() {
+    for (int i = 0; i < 8 && !GetParam(); ++i) ForceSnapshot();
+    holder().SetFreeBytes(0);
+    for (int i = 0; i < 100 && !holder().node().gate().frozen(); ++i)
+      Change(cluster::ChangeSettings());
+    ASSERT_TRUE(RunUntil([&] { return Says(0, "its metadata is frozen"); })) << WhatIsSaidBy(0);
+  }
+  absl::Status Read(Offset from) {
+    const auto partition = holder().node().FindPartition("t", PartitionId(0));
+    if (!partition.ok()) return partition.status();
+    return (*partition)->ReadNow(from, 1, broker::ReadSource::kDisk).status();
+  }
+};
 INSTANTIATE_TEST_SUITE_P(Logs, FrozenMetadataTest, testing::Bool());
 
 TEST_P(FrozenMetadataTest, AShorterRetentionFreesADiskThatCannotStoreIt) {
   Place("t", {});
   Produce(10);
-  for (int i = 0; i < 8 && !GetParam(); ++i) ForceSnapshot();
-  holder().SetFreeBytes(0);
-  for (int i = 0; i < 100 && !holder().node().gate().frozen(); ++i)
-    Change(cluster::ChangeSettings());
-  ASSERT_TRUE(RunUntil([&] { return Says(0, "its metadata is frozen"); })) << WhatIsSaidBy(0);
+  ASSERT_NO_FATAL_FAILURE(FillDisk());
   holder().SetFreeBytes(256 << 10);  // less than a closed replica waits for
   Alter({.retention_bytes = 1});
   EXPECT_TRUE(RunUntil([&] { return disk_start() > Offset(); }));
   EXPECT_TRUE(holder().node().gate().frozen());
+}
+
+TEST_P(FrozenMetadataTest, DeletedRecordsAreNotServedOnceTheCommandHasReturned) {
+  Place("t", {});
+  Produce(10);
+  ASSERT_NO_FATAL_FAILURE(FillDisk());
+  Change(cluster::DeleteRecords{{{topic()->number, PartitionId(0), Offset(8)}}});
+  EXPECT_TRUE(absl::IsOutOfRange(Read(Offset(7))));
+  EXPECT_EQ(Read(Offset(8)), absl::OkStatus());
+
+  holder().SetFreeBytes(256 << 10);
+  EXPECT_TRUE(RunUntil([&] { return disk_start() == Offset(8); }));
+  EXPECT_TRUE(holder().node().gate().frozen());
+}
+
+TEST_P(FrozenMetadataTest, ADeletedTopicIsNotServedEvenIfItsNameIsUsedAgain) {
+  Place("t", {});
+  Produce(10);
+  ASSERT_NO_FATAL_FAILURE(FillDisk());
+  ASSERT_EQ(Read(Offset()), absl::OkStatus());
+  Change(cluster::DeleteTopic{"t"});
+  EXPECT_TRUE(RunUntil([&] { return absl::IsUnavailable(Read(Offset())); }));
+
+  Change(cluster::CreateTopic{.name = "t", .replication_factor = 1, .partitions = {{NodeId(1)}}});
+  Pass(3);
+  EXPECT_TRUE(absl::IsUnavailable(Read(Offset())));
 }
 
 }  // namespace
