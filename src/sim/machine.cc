@@ -165,7 +165,7 @@ void Machine::Boot() {
   InstallFaults();
   boot_ = std::make_unique<Running>(world_, *this, dice_.Next());
   // A disk that fails from the first moment on keeps a node from starting, as it should.
-  SetFreeBytes(UINT64_MAX);
+  fs_->SetFreeBytes(kRoomyDisk);
   SetStableStoreFails(false);
   read_only_ = false;
   hangs_ = false;
@@ -538,6 +538,7 @@ void Machine::FailNext(env::SimOp op, const std::string& path_part) {
 
 void Machine::SetFreeBytes(uint64_t bytes) {
   disk_hurt_ = disk_hurt_ || bytes != UINT64_MAX;
+  if (bytes == UINT64_MAX) disk_bytes_ = UINT64_MAX;
   fs_->SetFreeBytes(bytes == UINT64_MAX ? kRoomyDisk : bytes);
 }
 

@@ -159,7 +159,7 @@ class Machine {
     std::string path_part;
   };
   void SetLastingFault(std::optional<LastingFault> fault) { lasting_fault_ = std::move(fault); }
-  // The disk is full except for this many bytes; UINT64_MAX: it has room again.
+  // The disk is full except for this many bytes; UINT64_MAX: it has room again, and no size.
   void SetFreeBytes(uint64_t bytes);
   // The disk's capacity, also after a restart, until it is wiped; UINT64_MAX: no limit.
   void SetDiskSize(uint64_t bytes);
