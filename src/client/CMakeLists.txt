@@ -61,5 +61,6 @@ configure_file(${PROJECT_SOURCE_DIR}/cmake/cairn.pc.in ${CMAKE_CURRENT_BINARY_DI
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/cairn.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 
 cairn_test(client SOURCES any_node_call_test.cc batch_reader_test.cc brokers_test.cc channel_test.cc histogram_test.cc partitioner_test.cc producer_test.cc
+                          queue_worker_test.cc
   DEPENDS cairn::client_tools)
 cairn_test_with_server(group_consumer_test.cc queue_consumer_test.cc readers_test.cc transactions_test.cc)

@@ -24,6 +24,8 @@ constexpr int kMaxAcknowledgements = 10'000;
 constexpr size_t kMaxErrorTextBytes = 512;
 // A topic's description names all nodes, so the worker outlives the one that it was given.
 constexpr auto kDiscoveryAge = std::chrono::seconds(30);
+// How soon a worker that holds jobs repeats a failed discovery. A renewal may be hours away.
+constexpr auto kDiscoveryRetry = std::chrono::milliseconds(500);
 // Two renewals may fail before a lock expires.
 constexpr int kRenewalsPerLock = 3;
 
@@ -176,7 +178,8 @@ absl::StatusOr<v1::AcknowledgeResponse> QueueWorker::Send(v1::AcknowledgeRequest
 std::optional<std::vector<QueueWorker::Due>> QueueWorker::AwaitDue() {
   const base::MutexLock guard(mutex_);
   while (!ends_ && Clock::now() < due_) {
-    changed_.WaitFor(mutex_, std::min<Clock::duration>(due_ - Clock::now(), std::chrono::hours(1)));
+    changed_.WaitFor(mutex_, std::min<Clock::duration>(due_ - Clock::now(), kDiscoveryRetry));
+    if (!ends_ && !held_.empty() && Clock::now() < due_) return std::vector<Due>();
   }
   if (ends_ && held_.empty()) return std::nullopt;
   std::vector<Due> requests;
