@@ -385,6 +385,15 @@ class WorkerTest(QueueTest):
         self.lab.write("finish", "")
         self.assertEqual((worker.wait(LIMIT_S), queue.total("lag")), (0, 0))
 
+    def test_a_worker_says_that_a_job_was_not_acknowledged(self):
+        cluster = Cairn(self.lab, "vanishing")
+        queue = self.declare("unacknowledged", "--lock", "1h", cluster=cluster)
+        queue.send(1)
+        worker = self.worker(queue, "cat; until [ -e vanished ]; do sleep 0.05; done", "-n", "1", "--timeout", "2")
+        cluster.nodes[0].stop()
+        self.lab.write("vanished", "")
+        self.assertRegex(worker.communicate(timeout=LIMIT_S)[1], "acknowledgement failed.* delivered again")
+
     def test_the_time_limit_is_the_reason_in_the_dead_letter(self):
         queue = self.declare("slow", "--deliveries", "2")
         queue.send(1)

@@ -30,6 +30,10 @@ constexpr uint64_t kPrintedJobs = 500;  // at a time
 constexpr int kNotExecutable = 126;
 constexpr int kNoSuchCommand = 127;
 
+bool IsOutage(const absl::Status& status) {
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+}
+
 class QueueCommand {
  public:
   QueueCommand(const ConsumeFlags& flags, const std::shared_ptr<Client>& client)
@@ -116,10 +120,17 @@ class QueueCommand {
 
   // With --follow, a worker outlasts an outage of the cluster.
   absl::Status Tolerate(absl::Status status) const {
-    const bool is_outage = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
-    if (!absl::IsAborted(status) && !(is_outage && flags_.follow)) return status;
+    if (!absl::IsAborted(status) && !(IsOutage(status) && flags_.follow)) return status;
     Tell("warning: " + OneLine(base::StdView(status.message())));
     return absl::OkStatus();
+  }
+
+  // As Tolerate, for the result of an acknowledgement.
+  absl::Status CheckAcknowledged(const absl::Status& status) const {
+    if (IsOutage(status)) {
+      Tell("warning: an acknowledgement failed, so its jobs may be delivered again");
+    }
+    return Tolerate(status);
   }
 
   // Errors: those of AwaitSchemas.
@@ -147,7 +158,7 @@ class QueueCommand {
       if (formatted.ok()) continue;
 
       // The jobs are not at fault, so these deliveries do not count.
-      for (Job& returned : jobs) CAIRN_RETURN_IF_ERROR(Tolerate(returned.Return()));
+      for (Job& returned : jobs) CAIRN_RETURN_IF_ERROR(CheckAcknowledged(returned.Return()));
       CAIRN_RETURN_IF_ERROR(Tolerate(formatted));
       return 0;
     }
@@ -161,7 +172,7 @@ class QueueCommand {
     OutputBuffer out(output_);
     out.text() = std::move(text);
     CAIRN_RETURN_IF_ERROR(out.Flush());
-    return Tolerate(consumer_.AcceptAll(jobs));
+    return CheckAcknowledged(consumer_.AcceptAll(jobs));
   }
 
   std::string FateOf(const Job& job, bool rejects) const {
@@ -177,13 +188,13 @@ class QueueCommand {
 
   absl::Status Execute(Job& job, const std::string& input) {
     using Cause = JobExit::Cause;
-    if (Interrupted()) return Tolerate(job.Return());
+    if (Interrupted()) return CheckAcknowledged(job.Return());
     ++running_;
     const auto ended = RunJobCommand(flags_.exec, job, input, flags_.time_limit_ms);
     --running_;
     CAIRN_RETURN_IF_ERROR(ended.status());
     const int status = ended->cause == Cause::kOwn ? ended->status : -1;
-    if (status == 0) return Tolerate(job.Accept());
+    if (status == 0) return CheckAcknowledged(job.Accept());
     const OwnedRecord& record = job.record();
     const std::string name = base::StrCat(record.topic, "/", record.partition, " offset ",
                                           record.offset, ", delivery ", job.delivery_count(), ": ");
@@ -193,14 +204,14 @@ class QueueCommand {
     }
     if (ended->cause == Cause::kInterrupt) {
       Tell(name + "killed, and returned to the queue");
-      return Tolerate(job.Return());
+      return CheckAcknowledged(job.Return());
     }
     const std::string reason =
         status < 0 ? "exceeded the time limit of " + ExactDuration(flags_.time_limit_ms)
                    : base::StrCat("exit status ", status);
     job.SetError(reason);
     Tell(base::StrCat(name, reason, ", ", FateOf(job, status == EX_DATAERR)));
-    CAIRN_RETURN_IF_ERROR(Tolerate(status == EX_DATAERR ? job.Reject() : job.Release()));
+    CAIRN_RETURN_IF_ERROR(CheckAcknowledged(status == EX_DATAERR ? job.Reject() : job.Release()));
     if (status != kNotExecutable && status != kNoSuchCommand) return absl::OkStatus();
     // A mistyped command must not use up the deliveries of every job.
     return absl::FailedPreconditionError("the shell cannot run the command of --exec");
