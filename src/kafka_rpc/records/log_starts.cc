@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "env/scope.h"
+
 namespace cairn::kafka_rpc {
 namespace {
 

@@ -15,6 +15,8 @@
 #include <string>
 #include <utility>
 
+#include "absl/status/statusor.h"
+#include "cluster/plan/cluster_report.h"
 #include "sim/sim_cluster.h"
 #include "sim/workload.h"
 
