@@ -2,8 +2,8 @@
 # that needs no gRPC: build/dev/bin/cluster_sim. Its clients of HTTP/2 are those of the tests of http2.
 cairn_layer(sim
   COLD ../http2/client_testing.cc
-       client.cc clients.cc faults.cc history.cc machine.cc machine_executor.cc machine_rot.cc sim_cluster.cc sim_run.cc workload.cc
-       world.cc
+       client.cc clients.cc faults.cc history.cc machine.cc machine_disk.cc machine_executor.cc machine_rot.cc sim_cluster.cc sim_run.cc
+       workload.cc world.cc
        checks/archive_check.cc checks/balance_check.cc checks/heirs.cc checks/job_history.cc checks/last_values.cc checks/ledger.cc
        checks/removal_check.cc checks/replication_check.cc checks/table_history.cc checks/why_check.cc checks/write_check.cc
        clients/backup_client.cc clients/consumer_member.cc clients/group_member.cc clients/http_caller.cc clients/kafka_batches.cc

@@ -228,6 +228,9 @@ class Machine {
   };
 
  private:
+  // The free bytes of a disk without a limit.
+  static constexpr uint64_t kRoomyDisk = uint64_t{1} << 40;
+
   bool HasLessFreeThan(uint64_t bytes);
 
   class MachineClock;
