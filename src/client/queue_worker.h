@@ -56,8 +56,8 @@ class QueueWorker {
   void DiscoverNodes() const;
   void NoteStatus(const v1::ReceiveResponse& response);
   void Maintain();
-  // Waits for the next renewals and releases. Empty: only a discovery may be due. Nullopt: the
-  // worker ends.
+  // Waits for the next renewals and releases. While jobs are held, it also returns regularly with
+  // none, so that a failed discovery is repeated. Nullopt: the worker ends.
   std::optional<std::vector<Due>> AwaitDue();
   void RenewWithin(int32_t lock_ms) CAIRN_REQUIRES(mutex_);
 
