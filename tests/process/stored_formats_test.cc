@@ -50,7 +50,7 @@ class StoredFormatsTest : public ::testing::Test {
   template <typename Check>
   void ForEachSample(Check check) {
     for (const std::string release :
-         {"format-2", "89a18b0", "0f2ad7f", "e129f99", "ef6cc6e", "31074d2", "03cf24b"}) {
+         {"format-2", "89a18b0", "0f2ad7f", "e129f99", "ef6cc6e", "31074d2", "efeb188"}) {
       SCOPED_TRACE(release);
       for (const auto& old : std::filesystem::directory_iterator(data_.path())) {
         std::filesystem::remove_all(old);
@@ -82,7 +82,7 @@ class StoredFormatsTest : public ::testing::Test {
     ASSERT_TRUE(Has(prefix + ".plain.jsonl"));
     for (const std::string topic :
          {"default", "plain", "zstd", "lz4", "kafka", "old", "table", "trimmed", "ledger", "recent",
-          "jobs", "failed", "mails", "mailers-dead-letters"}) {
+          "jobs", "failed", "mails", "mailers-dead-letters", "undeleted"}) {
       std::string name = prefix;
       name.append(".").append(topic).append(".jsonl");
       if (!Has(name)) continue;  // the release did not have the feature
@@ -241,6 +241,24 @@ TEST_F(StoredFormatsTest, ATopicWhoseOldRecordsAreOnlyInTheArchiveCannotBeCompac
   ExpectAllTopics("one", server.address());
 }
 
+TEST_F(StoredFormatsTest, ADeletedTopicIsRestoredFromTheArchiveOfEachRelease) {
+  ForEachSample([this] {
+    if (!Has("one.gone.jsonl")) return;
+    const std::string archive = "file://" + (data_ / "one.archive");
+    ServerProcess server(data_ / "one");
+    ASSERT_NO_FATAL_FAILURE(server.Start({}, {"--node-name", "one", "--archive-url", archive}));
+
+    const FinishedProcess restored = RunCommand(
+        Cairn({"restore", "--from", archive, "--topic", "gone", "--addr", server.address()}));
+    ASSERT_EQ(restored.exit_code, 0) << restored.err;
+
+    const FinishedProcess read =
+        RunCommand(Cairn({"consume", "gone", "--format", "json", "--addr", server.address()}));
+    EXPECT_EQ(SortedLines(read.out), SortedLines(ReadWholeFile(data_ / "one.gone.jsonl")))
+        << read.err;
+  });
+}
+
 TEST_F(StoredFormatsTest, TheBackupOfEachReleaseIsRestored) {
   ForEachSample([this] {
     if (!Has("one.backup")) return;
@@ -251,7 +269,7 @@ TEST_F(StoredFormatsTest, TheBackupOfEachReleaseIsRestored) {
     ASSERT_EQ(restored.exit_code, 0) << restored.err;
     // The backup has the topics plain, kafka, table and ledger.
     for (const std::string topic : {"default", "zstd", "lz4", "old", "trimmed", "recent", "jobs",
-                                    "failed", "mails", "mailers-dead-letters"}) {
+                                    "failed", "mails", "mailers-dead-letters", "undeleted"}) {
       std::filesystem::remove(data_ / ("one." + topic + ".jsonl"));
     }
     ExpectAllTopics("one", server.address());

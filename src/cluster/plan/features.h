@@ -27,7 +27,7 @@ struct Feature {
   int32_t level;
   std::string_view name;  // completes "which does not support ..."
 };
-inline constexpr int32_t kNewestFeatureLevel = 7;
+inline constexpr int32_t kNewestFeatureLevel = 8;
 // The controller waits this long before it commits a level: nodes may still be joining.
 inline constexpr int64_t kFeatureLevelDelayMs = 60'000;
 
