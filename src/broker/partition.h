@@ -172,9 +172,9 @@ class Partition {
   // exactly that offset. Errors: INVALID_ARGUMENT (faults that AdmitBatch finds);
   // FAILED_PRECONDITION with reason UNEXPECTED_OFFSET and actual_offset; OUT_OF_ORDER_SEQUENCE or
   // STALE_PRODUCER_EPOCH; ALREADY_EXISTS with DUPLICATE_SEQUENCE for a retry older than the window;
-  // RESOURCE_EXHAUSTED with DISK_FULL or OVERLOADED; NOT_FOUND when the topic was deleted;
-  // UNAVAILABLE while shutting down or when the disk failed. After UNAVAILABLE the batch may be
-  // stored or not.
+  // RESOURCE_EXHAUSTED with DISK_FULL or OVERLOADED, also if the batch's predecessor in its chain
+  // is missing; NOT_FOUND when the topic was deleted; UNAVAILABLE while shutting down or when the
+  // disk failed. After UNAVAILABLE the batch may be stored or not.
   virtual void Produce(log::Batch batch, std::optional<Offset> expected_offset,
                        ProduceCallback done) = 0;
 

@@ -20,6 +20,7 @@
 #include "base/lazy_deque.h"
 #include "base/mutex.h"
 #include "base/shared_pool.h"
+#include "broker/append_chains.h"
 #include "broker/batch_rules.h"
 #include "broker/node_counters.h"
 #include "broker/partition.h"
@@ -305,6 +306,7 @@ class ShardPartition final : public Partition,
 
   ProducerStates states_;
   TransactionStates transactions_;
+  AppendChains chains_;
   // After a reset, readers keep the old log's transactions until the high watermark is here.
   std::optional<Offset> publish_at_;
   base::LazyDeque<log::EntryHeader> uncommitted_;  // in states_, but may be truncated

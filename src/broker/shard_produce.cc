@@ -198,8 +198,10 @@ void ShardPartition::PlaceGathered() {
 void ShardPartition::PlaceOrReject(Request& request, Wave& wave) {
   Waiter& waiter = request.waiter;
   if (!waiter.result.ok()) return;
+  const log::ChainPosition position = request.batch.chain;
   const auto until = Place(request, wave);
   if (until.ok()) {
+    chains_.Note(position, waiter.start_ns);
     waiter.until = *until;
     return;
   }
@@ -222,6 +224,7 @@ absl::StatusOr<Offset> ShardPartition::Place(Request& request, Wave& wave) {
   if (!wave.has_room) {
     CAIRN_RETURN_IF_ERROR(replica_->CheckProposable(wave.batches.size() + 1));
   }
+  CAIRN_RETURN_IF_ERROR(chains_.Check(batch.chain));
   CAIRN_RETURN_IF_ERROR(CheckRecovered(batch));
 
   if (batch.transaction.is_marker()) {
@@ -370,6 +373,7 @@ void ShardPartition::OnAppended(std::span<const log::Entry> batches) {
 
 void ShardPartition::OnTruncated(Offset from) {
   CAIRN_DCHECK_ON(*dependencies_.loop);
+  chains_.Clear();
   transactions_.Truncate(from);
   while (!uncommitted_.empty() && uncommitted_.back().base_offset >= from) {
     states_.Forget(uncommitted_.back());
@@ -403,6 +407,7 @@ void ShardPartition::GiveUpWaiting(const absl::Status& why) {
 
 // Requests that wait for more than `from` to be committed get `error`.
 void ShardPartition::Fail(Offset from, const absl::Status& error) {
+  chains_.Clear();
   for (Waiter& waiter : waiters_) {
     if (waiter.result.ok() && waiter.until > from) waiter.result = error;
   }

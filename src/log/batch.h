@@ -53,6 +53,14 @@ struct BatchTransaction {
   bool is_marker() const { return role > TransactionRole::kRecords; }
 };
 
+// The place of a batch among the pipelined batches of one sender. It is stored only after its
+// predecessor (broker/append_chains.h). A number of 0 means none.
+struct ChainPosition {
+  uint64_t chain = 0;   // unique in the cluster
+  uint64_t number = 0;  // unique in the chain, also for a repeated batch
+  uint64_t predecessor = 0;
+};
+
 // A batch that has no place in a log yet. `records` is the records section (records.h), compressed
 // as a whole by `codec`. Timestamps are milliseconds since the Unix epoch; each record's own is a
 // delta to base_timestamp_ms.
@@ -92,6 +100,7 @@ struct Batch {
   bool deletes_keys = false;
   // Another topic has accepted the records, so their schema IDs are not validated. Never stored.
   bool is_copy = false;
+  ChainPosition chain = {};  // never stored
 };
 
 }  // namespace cairn::log

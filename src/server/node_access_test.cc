@@ -51,6 +51,7 @@ constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
     {"LoadEntries", cluster::calls::LoadEntries::kMethod},
     {"Balance", cluster::calls::Balance::kMethod},
     {"ProduceTransactional", cluster::calls::ProduceTransactional::kMethod},
+    {"ProduceInChain", cluster::calls::ProduceInChain::kMethod},
     {"ProduceWithSender", cluster::calls::ProduceWithSender::kMethod},
     {"ReadWithEnds", cluster::calls::ReadWithEnds::kMethod},
     {"Transaction", transactions::RequestCall::kMethod},

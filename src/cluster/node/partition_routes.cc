@@ -23,6 +23,7 @@ PartitionRoutes::PartitionRoutes(NodeCore& core) : core_(core) {
   core.peers.Serve<calls::Produce>(produce);
   core.peers.Serve<calls::ProduceTransactional>(produce);
   core.peers.Serve<calls::ProduceWithSender>(produce);
+  core.peers.Serve<calls::ProduceInChain>(produce);
   const auto read = [this](NodeId, const ReadRequest& request, auto respond) {
     ReadHere(request, std::move(respond));
   };
@@ -55,6 +56,9 @@ void PartitionRoutes::Forward(NodeId leader, GroupId group, log::Batch batch,
   if (produce.batch.transaction.is_marker()) {
     core_.peers.CallOrRelay<calls::ProduceTransactional>(leader, std::move(produce),
                                                          std::move(answer));
+  } else if (produce.batch.chain.number != 0 &&
+             Supports(core_.metadata()->metadata, leader, feature::kAppendChains)) {
+    core_.peers.Call<calls::ProduceInChain>(leader, std::move(produce), std::move(answer));
   } else if ((!produce.batch.sender.name.empty() || produce.batch.is_copy) &&
              Supports(core_.metadata()->metadata, leader, feature::kForwardedSenders)) {
     core_.peers.Call<calls::ProduceWithSender>(leader, std::move(produce), std::move(answer));

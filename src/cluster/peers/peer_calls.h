@@ -98,6 +98,9 @@ using ReadWithEnds =
 using ProduceWithSender =
     PeerCall<28, Legacy<ForwardedProduce, EncodeWithSender, DecodeProduceWithSender>,
              Legacy<broker::ProduceResult, Encode, DecodeProduceResult>, 30'000>;
+// As ProduceWithSender, for a batch that is stored only after its predecessor.
+using ProduceInChain = PeerCall<60, Legacy<ForwardedProduce, EncodeInChain, DecodeProduceInChain>,
+                                Legacy<broker::ProduceResult, Encode, DecodeProduceResult>, 30'000>;
 // What the sender stores under the prefixes that have quotas, to all nodes.
 using QuotaUsage = PeerCall<31, UsageReport, NoPayload, 5'000>;
 // Where the receiver's logs end.

@@ -51,7 +51,7 @@ std::string Encode(const ForwardedProduce& produce) {
   const bool traced = batch.trace.sampled && batch.trace.valid();
   const bool thinned = batch.removed > 0;
   const size_t header_bytes = kRecordsAt + (traced ? base::kTraceContextBytes : 0);
-  constexpr size_t kMaxOptionalBytes = 22;  // so that no later field copies the records again
+  constexpr size_t kMaxOptionalBytes = 46;  // so that no later field copies the records again
   bytes.reserve(header_bytes + batch.records.size() + batch.sender.name.size() + kMaxOptionalBytes);
   bytes.resize(header_bytes);
   char* const to = bytes.data();
@@ -176,6 +176,27 @@ absl::StatusOr<ForwardedProduce> DecodeProduceWithSender(std::string_view bytes)
   produce->batch.is_copy = (flags & kIsCopy) != 0;
   produce->batch.sender = {.name = std::string(bytes.substr(name_at, name_end - name_at)),
                            .privileged = (flags & kPrivilegedSender) != 0};
+  return produce;
+}
+
+std::string EncodeInChain(const ForwardedProduce& produce) {
+  const log::ChainPosition& position = produce.batch.chain;
+  std::string bytes = EncodeWithSender(produce);
+  base::AppendLittleEndian(bytes, position.chain);
+  base::AppendLittleEndian(bytes, position.number);
+  base::AppendLittleEndian(bytes, position.predecessor);
+  return bytes;
+}
+
+absl::StatusOr<ForwardedProduce> DecodeProduceInChain(std::string_view bytes) {
+  constexpr size_t kPositionBytes = 24;
+  const size_t end = bytes.size() - std::min(bytes.size(), kPositionBytes);
+  auto produce = DecodeProduceWithSender(bytes.substr(0, end));
+  if (!produce.ok()) return produce;
+
+  produce->batch.chain = {.chain = LoadLittleEndian<uint64_t>(&bytes[end]),
+                          .number = LoadLittleEndian<uint64_t>(&bytes[end + 8]),
+                          .predecessor = LoadLittleEndian<uint64_t>(&bytes[end + 16])};
   return produce;
 }
 

@@ -36,6 +36,10 @@ absl::StatusOr<ForwardedProduce> DecodeTransactionalProduce(std::string_view byt
 std::string EncodeWithSender(const ForwardedProduce& produce);
 absl::StatusOr<ForwardedProduce> DecodeProduceWithSender(std::string_view bytes);
 
+// As with a sender, followed by the batch's chain (8), its number (8) and its predecessor (8).
+std::string EncodeInChain(const ForwardedProduce& produce);
+absl::StatusOr<ForwardedProduce> DecodeProduceInChain(std::string_view bytes);
+
 std::string Encode(const broker::ProduceResult& result);
 absl::StatusOr<broker::ProduceResult> DecodeProduceResult(std::string_view bytes);
 

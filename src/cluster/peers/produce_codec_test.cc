@@ -122,5 +122,20 @@ TEST(ProduceCodecTest, TheSenderTravelsWithAndWithoutATransaction) {
   }
 }
 
+TEST(ProduceCodecTest, ThePositionInAChainTravelsWithoutASendersName) {
+  ForwardedProduce produce = Sample();
+  produce.batch.chain = {.chain = UINT64_MAX, .number = 3, .predecessor = 2};
+  const std::string bytes = EncodeInChain(produce);
+  const auto decoded = DecodeProduceInChain(bytes);
+  ASSERT_TRUE(decoded.ok()) << decoded.status();
+  ExpectSame(*decoded, produce);
+  EXPECT_EQ(decoded->batch.chain.chain, UINT64_MAX);
+  EXPECT_EQ(decoded->batch.chain.number, 3u);
+  EXPECT_EQ(decoded->batch.chain.predecessor, 2u);
+  for (size_t size = 0; size < 40; ++size) {
+    EXPECT_FALSE(DecodeProduceInChain(bytes.substr(bytes.size() - size)).ok()) << size;
+  }
+}
+
 }  // namespace
 }  // namespace cairn::cluster
