@@ -53,17 +53,34 @@ struct TestClient::State : std::enable_shared_from_this<State> {
 
   void Read() {
     connection->Read(buffer, [self = shared_from_this()](const absl::StatusOr<size_t>& size) {
-      if (self->connection == nullptr) return;
-      if (!size.ok() || *size == 0) {
-        self->connection.reset();
-        return self->on_change();
+      if (self->frozen) {
+        self->unread = size;
+      } else {
+        self->OnRead(size);
       }
-      nghttp2_session_mem_recv(self->session, reinterpret_cast<uint8_t*>(self->buffer.data()),
-                               *size);
-      self->Flush();
-      self->on_change();
-      if (self->connection != nullptr) self->Read();
     });
+  }
+
+  void OnRead(const absl::StatusOr<size_t>& size) {
+    if (connection == nullptr) return;
+    if (!size.ok() || *size == 0) {
+      connection.reset();
+      return on_change();
+    }
+    nghttp2_session_mem_recv(session, reinterpret_cast<uint8_t*>(buffer.data()), *size);
+    Flush();
+    on_change();
+    if (connection != nullptr) Read();
+  }
+
+  void Consume(int32_t id, size_t size) {
+    if (lazy) return;
+    nghttp2_session_consume_connection(session, size);
+    if (const auto held = paused.find(id); held != paused.end()) {
+      held->second += size;
+    } else {
+      nghttp2_session_consume_stream(session, id, size);
+    }
   }
 
   std::function<void()> on_change;
@@ -72,7 +89,12 @@ struct TestClient::State : std::enable_shared_from_this<State> {
   std::array<char, 16384> buffer;
   std::string raw;
   bool writing = false;
+  bool lazy = false;
+  bool frozen = false;
+  std::optional<absl::StatusOr<size_t>> unread;  // while it is frozen
+  std::map<int32_t, size_t> paused;              // with the bytes that were not taken
   bool goaway = false;
+  std::string goaway_reason;
   std::map<int32_t, Body> bodies;
   std::map<int32_t, Answer> answers;
 };
@@ -92,6 +114,7 @@ TestClient::TestClient(std::unique_ptr<env::Connection> connection, Options opti
     : state_(std::make_shared<State>()) {
   state_->on_change = std::move(options.on_change);
   state_->connection = std::move(connection);
+  state_->lazy = options.lazy;
   nghttp2_session_callbacks* callbacks = nullptr;
   nghttp2_session_callbacks_new(&callbacks);
   nghttp2_session_callbacks_set_on_header_callback(
@@ -107,11 +130,15 @@ TestClient::TestClient(std::unique_ptr<env::Connection> connection, Options opti
       [](nghttp2_session*, uint8_t, int32_t id, const uint8_t* data, size_t size,
          void* user) -> int {
         State::Self(user).answers[id].body.append(State::View(data, size));
+        State::Self(user).Consume(id, size);
         return 0;
       });
   nghttp2_session_callbacks_set_on_frame_recv_callback(
       callbacks, [](nghttp2_session*, const nghttp2_frame* frame, void* user) -> int {
-        if (frame->hd.type == NGHTTP2_GOAWAY) State::Self(user).goaway = true;
+        if (frame->hd.type != NGHTTP2_GOAWAY) return 0;
+        State::Self(user).goaway = true;
+        State::Self(user).goaway_reason =
+            State::View(frame->goaway.opaque_data, frame->goaway.opaque_data_len);
         return 0;
       });
   nghttp2_session_callbacks_set_on_stream_close_callback(
@@ -121,7 +148,7 @@ TestClient::TestClient(std::unique_ptr<env::Connection> connection, Options opti
       });
   nghttp2_option* option = nullptr;
   nghttp2_option_new(&option);
-  nghttp2_option_set_no_auto_window_update(option, options.lazy ? 1 : 0);
+  nghttp2_option_set_no_auto_window_update(option, 1);
   nghttp2_session_client_new2(&state_->session, callbacks, state_.get(), option);
   nghttp2_option_del(option);
   nghttp2_session_callbacks_del(callbacks);
@@ -179,6 +206,18 @@ void TestClient::Ping() {
   nghttp2_submit_ping(state_->session, NGHTTP2_FLAG_NONE, nullptr);
   state_->Flush();
 }
+void TestClient::Pause(int32_t stream) { state_->paused.emplace(stream, 0); }
+void TestClient::Resume(int32_t stream) {
+  const auto held = state_->paused.extract(stream);
+  if (held.empty()) return;
+  nghttp2_session_consume_stream(state_->session, stream, held.mapped());
+  state_->Flush();
+}
+void TestClient::Freeze() { state_->frozen = true; }
+void TestClient::Thaw() {
+  state_->frozen = false;
+  if (const auto unread = std::exchange(state_->unread, std::nullopt)) state_->OnRead(*unread);
+}
 void TestClient::SendRaw(std::string_view bytes) {
   state_->Flush();
   state_->raw += bytes;
@@ -188,9 +227,14 @@ TestClient::Answer& TestClient::answer(int32_t stream) { return state_->answers[
 void TestClient::Forget(int32_t stream) {
   state_->answers.erase(stream);
   state_->bodies.erase(stream);
+  state_->paused.erase(stream);
 }
 bool TestClient::is_open() const { return state_->connection != nullptr; }
 bool TestClient::received_goaway() const { return state_->goaway; }
+const std::string& TestClient::goaway_reason() const { return state_->goaway_reason; }
+size_t TestClient::unsent_bytes(int32_t stream) const {
+  return state_->bodies[stream].bytes.size();
+}
 
 // ---- services ----
 
@@ -209,7 +253,7 @@ class TestCall : public CallEvents {
   }
   virtual ~TestCall() = default;
   void OnMessage(std::string_view /*message*/) override {}
-  void OnNoMessage() override {}
+  void OnNoMessage(const absl::Status& /*why*/) override {}
   void OnWritten(bool /*ok*/) override {}
   void OnCancel() override { ++services_.cancelled; }
   void OnDone() override {
@@ -228,7 +272,7 @@ class ChatCall final : public TestCall {
   void OnMessage(std::string_view message) override {
     call_.Write(ToMessage(std::string(message)));
   }
-  void OnNoMessage() override { call_.Finish(absl::OkStatus()); }
+  void OnNoMessage(const absl::Status& why) override { call_.Finish(why); }
   void OnWritten(bool ok) override {
     if (ok) return call_.Read();
     call_.Finish(absl::CancelledError("gone"));
@@ -260,16 +304,55 @@ class SourceCall final : public TestCall {
  private:
   void Next() {
     if (left_-- == 0) return call_.Finish(absl::OkStatus());
-    call_.Write(ToMessage(std::string(bytes_, 'x')));
+    Message message = ToMessage(std::string(bytes_, 'x'));
+    env::HoldUntilSent(
+        message, std::make_shared<base::MemoryPool::Share>(services_.responses->Overdraw(bytes_)));
+    call_.Write(std::move(message));
   }
 
   size_t left_ = 0;
   size_t bytes_ = 0;
 };
 
+class KeepCall final : public TestCall {
+ public:
+  using TestCall::TestCall;
+  void OnMessage(std::string_view message) override {
+    services_.kept_bytes += message.size();
+    services_.kept.push_back(call_.TakeMessageMemory());
+    call_.Read();
+  }
+  void OnNoMessage(const absl::Status& why) override { call_.Finish(why); }
+};
+
 }  // namespace
 
+void TestServices::FinishBusy() {
+  for (ServerCall* call : std::exchange(busy, {})) call->Finish(absl::OkStatus());
+}
+
 TestServices::TestServices() {
+  methods.Add("/test/Keep", {.many_requests = true,
+                             .keeps_requests = true,
+                             .start = [this](ServerCall& call, std::string_view) {
+                               new KeepCall(*this, call);
+                               call.Read();
+                             }});
+  methods.Add("/test/Quit",
+              {.many_requests = true, .start = [this](ServerCall& call, std::string_view) {
+                 new TestCall(*this, call);
+                 call.Read();
+                 call.Write(ToMessage(std::string(200'000, 'q')));
+                 call.Finish(absl::FailedPreconditionError("no"));
+               }});
+  methods.Add("/test/Busy", {.start = [this](ServerCall& call, std::string_view) {
+                new TestCall(*this, call);
+                busy.push_back(&call);
+              }});
+  methods.Add("/test/Member",
+              {.needs_live_client = true, .start = [this](ServerCall& call, std::string_view) {
+                 new SilentCall(*this, call);
+               }});
   methods.Add("/test/Echo", {.start = [this](ServerCall& call, std::string_view request) {
                 new TestCall(*this, call);
                 call.Answer(ToMessage(std::string(request)));

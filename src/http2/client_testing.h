@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory_pool.h"
 #include "env/network.h"
 #include "http2/method_table.h"
 
@@ -57,6 +58,12 @@ class TestClient {
   void SendMore(int32_t stream, std::string_view body, bool ends);
   void Reset(int32_t stream);
   void Ping();
+  // The client takes no more of this stream's responses, until Resume. Other streams continue.
+  void Pause(int32_t stream);
+  void Resume(int32_t stream);
+  // The client neither reads its socket nor answers pings, like a busy process, until Thaw.
+  void Freeze();
+  void Thaw();
   // Bytes that are no frames of ours.
   void SendRaw(std::string_view bytes);
 
@@ -65,6 +72,9 @@ class TestClient {
   void Forget(int32_t stream);
   bool is_open() const;  // the connection
   bool received_goaway() const;
+  const std::string& goaway_reason() const;  // the debug data of the last one
+  // Of the stream's requests, which flow control holds back.
+  size_t unsent_bytes(int32_t stream) const;
 
  private:
   struct State;
@@ -72,7 +82,10 @@ class TestClient {
 };
 
 // "/test/Echo": answers with its message; "/test/Chat": with each of many; "/test/Silence": never,
-// until it is cancelled; "/test/Source": with "N BYTES", N messages of so many bytes.
+// until it is cancelled; "/test/Source": with "N BYTES", N messages of so many bytes, which hold
+// memory of `responses`; "/test/Keep": like a producer's stream, keeps each of many requests until
+// AnswerKept; "/test/Quit": finishes after a long answer, with a read pending; "/test/Busy": ends
+// only by FinishBusy; "/test/Member": as Silence, and needs a live client.
 class TestServices {
  public:
   MethodTable methods;
@@ -80,7 +93,14 @@ class TestServices {
   int done = 0;
   size_t written = 0;  // messages of Source that had room
 
+  size_t kept_bytes = 0;  // of all requests that Keep has read
+  const std::shared_ptr<base::MemoryPool> responses = base::MemoryPool::New(4 << 20);
+  std::vector<std::shared_ptr<void>> kept;
+  std::vector<ServerCall*> busy;
+
   TestServices();
+  void AnswerKept() { kept.clear(); }
+  void FinishBusy();
 };
 
 }  // namespace cairn::http2

@@ -37,6 +37,12 @@ std::vector<nghttp2_nv> ToWire(const Headers& headers) {
 
 }  // namespace
 
+Stream::Stream(Connection& connection, int32_t id)
+    : connection_(&connection),
+      id_(id),
+      opened_ns_(connection.now_ns()),
+      input_(*this, connection.memory().initial_window_bytes()) {}
+
 void Stream::Send() {
   if (connection_ != nullptr) connection_->Send(*this);
 }
@@ -94,28 +100,53 @@ struct Connection::Callbacks {
   }
 
   static int OnFrame(nghttp2_session* session, const nghttp2_frame* frame, void* user) {
-    Self(user).greeted_ = true;
+    Connection& self = Self(user);
+    self.greeted_ = true;
+    const bool is_ack = (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0;
     const bool ends = (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
-    if (frame->hd.type == NGHTTP2_PING) {
-      if ((frame->hd.flags & NGHTTP2_FLAG_ACK) == 0) ++Self(user).pings_;
-    } else if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
-      Self(user).Begin(frame->hd.stream_id, ends);
-    } else if ((frame->hd.type == NGHTTP2_DATA || frame->hd.type == NGHTTP2_HEADERS) && ends) {
-      if (Stream* stream = Find(session, frame->hd.stream_id)) {
-        stream->input_ended_ = true;
-        stream->OnDataEnd();
-      }
+    Stream* const stream = Find(session, frame->hd.stream_id);
+
+    switch (frame->hd.type) {
+      case NGHTTP2_PING:
+        if (!is_ack) self.CountPing();
+        break;
+      case NGHTTP2_SETTINGS:
+        if (!is_ack) {
+          self.CountPing();
+          break;
+        }
+        // Our initial window now applies to the streams that are open, too.
+        for (Stream* open : self.streams_) open->input_.Refill();
+        break;
+      case NGHTTP2_RST_STREAM:
+        if (stream != nullptr) self.CountReset(*stream);
+        break;
+      case NGHTTP2_HEADERS:
+        if (frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
+          self.Begin(frame->hd.stream_id, ends);
+        } else if (stream != nullptr && ends) {
+          EndInput(*stream);
+        }
+        break;
+      case NGHTTP2_DATA:
+        if (stream != nullptr && ends) EndInput(*stream);
+        if (stream != nullptr && frame->data.padlen > 0) stream->input_.Refill();
+        break;
+      default:
+        break;
     }
-    return 0;
+    return self.is_cut_off_ ? NGHTTP2_ERR_CALLBACK_FAILURE : 0;
+  }
+
+  static void EndInput(Stream& stream) {
+    stream.input_ended_ = true;
+    stream.OnDataEnd();
   }
 
   static int OnData(nghttp2_session* session, uint8_t /*flags*/, int32_t id, const uint8_t* data,
                     size_t size, void* /*user*/) {
     nghttp2_session_consume_connection(session, size);
-    if (Stream* stream = Find(session, id)) {
-      stream->received_bytes_ += size;
-      stream->OnData(View(data, size));
-    }
+    if (Stream* stream = Find(session, id)) stream->OnData(View(data, size));
     return 0;
   }
 
@@ -124,10 +155,19 @@ struct Connection::Callbacks {
     return 0;
   }
 
-  // A client that is still sending when it has its answer may stop.
-  static int OnFrameSent(nghttp2_session* session, const nghttp2_frame* frame, void* /*user*/) {
-    if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0) return 0;
+  static int OnFrameSent(nghttp2_session* session, const nghttp2_frame* frame, void* user) {
+    // The session ends itself when the client violates the protocol.
+    if (frame->hd.type == NGHTTP2_GOAWAY && frame->goaway.error_code != NGHTTP2_NO_ERROR) {
+      Self(user).Report(
+          CloseReason::kProtocolError,
+          base::StrCat(nghttp2_http2_strerror(frame->goaway.error_code), " ",
+                       View(frame->goaway.opaque_data, frame->goaway.opaque_data_len)));
+    }
     if (frame->hd.type != NGHTTP2_DATA && frame->hd.type != NGHTTP2_HEADERS) return 0;
+    Self(user).client_->floods.NoteResponseFrame();
+
+    // A client that is still sending when it has its answer may stop.
+    if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0) return 0;
     const Stream* stream = Find(session, frame->hd.stream_id);
     if (stream != nullptr && !stream->input_ended_) {
       nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id, NGHTTP2_NO_ERROR);
@@ -146,7 +186,6 @@ struct Connection::Callbacks {
     }
     *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
     if (last) {
-      stream.output_ended_ = true;
       *flags |= NGHTTP2_DATA_FLAG_EOF;
       if (!stream.trailers_->empty()) {
         *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
@@ -190,12 +229,15 @@ struct Connection::Callbacks {
     CAIRN_CHECK(nghttp2_option_new(&options) == 0, "there is memory");
     nghttp2_option_set_no_auto_window_update(options, 1);
     nghttp2_option_set_no_closed_streams(options, 1);
+    // The library allows 33 cancellations a second. FloodGuard and kMaxAbandonedCalls replace that.
+    constexpr uint64_t kUnlimited = std::numeric_limits<uint32_t>::max();
+    nghttp2_option_set_stream_reset_rate_limit(options, kUnlimited, kUnlimited);
     return options;
   }
 };
 
 Connection::Connection(const Context& context, std::unique_ptr<env::Connection> socket,
-                       std::shared_ptr<const Client> client, std::shared_ptr<void> place)
+                       std::shared_ptr<Client> client, std::shared_ptr<void> place)
     : context_(context),
       socket_(std::move(socket)),
       client_(std::move(client)),
@@ -211,14 +253,15 @@ Connection::~Connection() { nghttp2_session_del(session_); }
 void Connection::Start(std::string_view received) {
   const nghttp2_settings_entry settings[] = {
       {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, kMaxStreams},
-      {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kStreamWindowBytes},
+      {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
+       static_cast<uint32_t>(context_.memory.initial_window_bytes())},
       {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, kMaxHeaderBytes}};
   nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, settings, std::size(settings));
   nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0, kConnectionWindowBytes);
   started_ns_ = read_ns_ = busy_ns_ = now_ns();
   buffer_.resize(kFirstReadBytes);
+  TakeFrames();  // the settings come first, even before a GOAWAY
   if (!received.empty()) Take(received);
-  if (socket_ == nullptr) return;
   context_.mailbox.Touch(shared_from_this());
   Read();
 }
@@ -226,8 +269,11 @@ void Connection::Start(std::string_view received) {
 // ---- requests ----
 
 void Connection::Take(std::string_view bytes) {
+  if (is_cut_off_) return;
   const ssize_t taken = nghttp2_session_mem_recv(session_, Bytes(bytes), bytes.size());
-  if (taken < 0) Refuse(nghttp2_strerror(static_cast<int>(taken)));
+  if (taken >= 0) return;
+  CutOff(taken == NGHTTP2_ERR_FLOODED ? CloseReason::kTooManyPings : CloseReason::kProtocolError,
+         nghttp2_strerror(static_cast<int>(taken)));
 }
 
 void Connection::Read() {
@@ -240,8 +286,7 @@ void Connection::OnRead(const absl::StatusOr<size_t>& read) {
   if (socket_ == nullptr) return;
   if (absl::IsUnauthenticated(read.status())) return Dismiss(read.status());
   if (!read.ok() || *read == 0) return Close();
-  read_ns_ = now_ns();
-  pinged_ = false;
+  NoteSignOfLife(now_ns());
   Take({buffer_.data(), *read});
   if (socket_ == nullptr) return;
   context_.mailbox.Touch(shared_from_this());
@@ -259,13 +304,12 @@ void Connection::FitBuffer(size_t read_bytes) {
 }
 
 void Connection::Begin(int32_t id, bool ends) {
+  client_->floods.NoteRequest();
   Stream* const stream = context_.begin(*this, id, head_);
   stream->place_ = streams_.size();
   streams_.push_back(stream);
   nghttp2_session_set_stream_user_data(session_, id, stream);
-  if (!ends) return;
-  stream->input_ended_ = true;
-  stream->OnDataEnd();
+  if (ends) Callbacks::EndInput(*stream);
 }
 
 void Connection::ForgetStream(Stream& stream) {
@@ -275,18 +319,32 @@ void Connection::ForgetStream(Stream& stream) {
   streams_.pop_back();
   if (streams_.empty()) busy_ns_ = now_ns();
   stream.connection_ = nullptr;
+  stream.input_.Discard();
   stream.OnClosed();
 }
 
-void Connection::Consume(const Stream& stream, size_t size_bytes) {
-  if (size_bytes == 0) return;
-  nghttp2_session_consume_stream(session_, stream.id_, size_bytes);
-  // When it was much, the client is to hear of it.
-  if (nghttp2_session_want_write(session_) != 0) context_.mailbox.Touch(shared_from_this());
+void Connection::CountPing() {
+  if (client_->floods.AllowPing()) return;
+  CutOff(CloseReason::kTooManyPings, "too many pings");
 }
 
-void Connection::Reset(const Stream& stream) {
-  nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, stream.id_, NGHTTP2_INTERNAL_ERROR);
+void Connection::CountReset(const Stream& stream) {
+  const bool is_rapid = !stream.has_response_ && now_ns() - stream.opened_ns_ < kRapidResetNs;
+  if (!is_rapid || client_->floods.AllowRapidReset()) return;
+  CutOff(CloseReason::kTooManyResets, "the client cancels all its calls at once");
+}
+
+int64_t Connection::WindowOf(const Stream& stream) const {
+  return int64_t{nghttp2_session_get_stream_effective_local_window_size(session_, stream.id_)} -
+         nghttp2_session_get_stream_effective_recv_data_length(session_, stream.id_);
+}
+
+void Connection::OpenWindow(const Stream& stream, int64_t size_bytes) {
+  if (size_bytes <= 0) return;
+  const int error = nghttp2_submit_window_update(session_, NGHTTP2_FLAG_NONE, stream.id_,
+                                                 static_cast<int32_t>(size_bytes));
+  if (error != 0) return CutOff(CloseReason::kProtocolError, nghttp2_strerror(error));
+  context_.mailbox.Touch(shared_from_this());
 }
 
 base::PoolUser Connection::UserOf(const Stream& stream) const {
@@ -295,30 +353,23 @@ base::PoolUser Connection::UserOf(const Stream& stream) const {
                             client()->address);
 }
 
-bool Connection::HasStalledUpload(Stream& stream) {
-  const int idle_checks = stream.upload_.Check(stream.received_bytes_);
-  return idle_checks * kLookNs >= kMessageNs ||
-         (idle_checks > base::TransferProgress::kStalledChecks &&
-          context_.budget->short_of_bytes(UserOf(stream)));
-}
-
 base::MemoryPool::Share Connection::TakeMemory(Stream& stream, size_t size_bytes,
                                                base::ClientSpeed speed) {
-  stream.upload_.Restart();
   auto granted = [weak = weak_from_this(), id = stream.id_,
                   &loop = context_.loop](base::MemoryPool::Share share) mutable {
     loop.Post([weak = std::move(weak), id, share = std::move(share)]() mutable {
       const auto self = weak.lock();
       if (self == nullptr || self->socket_ == nullptr) return;
       if (Stream* waiting = Callbacks::Find(self->session_, id)) {
-        waiting->OnMemory(std::move(share));
+        waiting->input_.Grant(std::move(share));
+        waiting->OnMemory();
         self->context_.mailbox.Touch(self);
       }
     });
   };
   return speed == base::ClientSpeed::kSlow
-             ? context_.budget->TakeForSlow(size_bytes, std::move(granted), UserOf(stream))
-             : context_.budget->Take(size_bytes, std::move(granted), UserOf(stream));
+             ? context_.memory.messages->TakeForSlow(size_bytes, std::move(granted), UserOf(stream))
+             : context_.memory.messages->Take(size_bytes, std::move(granted), UserOf(stream));
 }
 
 void Connection::SetDeadline(Stream& stream, int64_t at_ns) {
@@ -357,7 +408,7 @@ void Connection::Respond(Stream& stream, const Headers& headers, bool body) {
   const std::vector<nghttp2_nv> wire = ToWire(headers);
   const nghttp2_data_provider provider = {.source = {.ptr = &stream},
                                           .read_callback = Callbacks::Pull};
-  if (!body) stream.output_ended_ = true;
+  stream.has_response_ = true;
   nghttp2_submit_response(session_, stream.id_, wire.data(), wire.size(),
                           body ? &provider : nullptr);
   context_.mailbox.Touch(shared_from_this());
@@ -370,16 +421,22 @@ void Connection::Send(Stream& stream) {
   context_.mailbox.Touch(shared_from_this());
 }
 
-void Connection::Flush() {
-  if (socket_ == nullptr || writing_) return;
-  while (output_.size_bytes() < kWriteBytes) {
+void Connection::TakeFrames() {
+  while (!is_cut_off_ && output_.size_bytes() < kWriteBytes) {
     const uint8_t* bytes = nullptr;
     const ssize_t size = nghttp2_session_mem_send(session_, &bytes);
-    if (size < 0) return Refuse(nghttp2_strerror(static_cast<int>(size)));
+    if (size < 0) {
+      return CutOff(CloseReason::kProtocolError, nghttp2_strerror(static_cast<int>(size)));
+    }
     // Data goes to output_ by itself, and may be all that there was.
     if (size == 0) break;
     output_.Append(View(bytes, static_cast<size_t>(size)));
   }
+}
+
+void Connection::Flush() {
+  if (socket_ == nullptr || writing_) return;
+  TakeFrames();
   if (output_.empty()) return CloseWhenDone();
   writing_ = true;
   ++writes_;
@@ -389,97 +446,6 @@ void Connection::Flush() {
     if (self->socket_ == nullptr) return;
     if (!written.ok()) return self->Close();
     self->Flush();
-  });
-}
-
-// ---- the end ----
-
-void Connection::CloseWhenDone() {
-  const bool over =
-      nghttp2_session_want_read(session_) == 0 && nghttp2_session_want_write(session_) == 0;
-  if (ending_ || over) return Close();
-  if (!draining_ || !streams_.empty()) return;
-  ending_ = true;
-  nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE,
-                        nghttp2_session_get_last_proc_stream_id(session_), NGHTTP2_NO_ERROR,
-                        nullptr, 0);
-  Flush();
-}
-
-bool Connection::HoldsUpOthers(int idle_checks) {
-  constexpr int kStalled = base::TransferProgress::kStalledChecks;
-  if (context_.responses == nullptr) return false;
-  // The write may hold the memory of streams that have ended.
-  if (idle_checks > kStalled && streams_.empty()) return context_.responses->short_of_bytes();
-  for (Stream* stream : streams_) {
-    // A stream that waits only for the socket is judged by the socket's progress.
-    const bool awaits_socket =
-        writing_ && (stream->last_write_ == writes_ ||
-                     nghttp2_session_get_stream_remote_window_size(session_, stream->id_) > 0);
-    if (stream->output_.size_bytes() > 0 && !awaits_socket) ++stream->stalled_looks_;
-    if (stream->stalled_looks_ < kStalled && idle_checks <= kStalled) continue;
-    const auto opener = stream->opener();
-    const base::PoolUser user =
-        opener == nullptr ? base::PoolUser() : context_.pool_user(opener.get(), client()->address);
-    if (context_.responses->short_of_bytes(user)) return true;
-  }
-  return false;
-}
-
-void Connection::Poll(int64_t now) {
-  if (socket_ == nullptr) return;
-  const int idle_checks = writing_ ? download_.Check(socket_->DeliveredBytes()) : 0;
-  if (idle_checks * kLookNs > kWriteTimeoutNs) return Refuse("the client is not reading");
-  // A ping would wait behind the bytes that the client is still receiving.
-  if (writing_ && idle_checks == 0) read_ns_ = now;
-  if (HoldsUpOthers(idle_checks))
-    return Refuse("the client is not reading while others wait for memory");
-  for (Stream* stream : std::vector<Stream*>(streams_)) stream->Poll(now);
-  if (!greeted_ && now - started_ns_ > kGreetingNs) return Refuse("timed out waiting for settings");
-  if (std::exchange(pings_, 0) > kMaxPings) return Refuse("too many pings");
-  if (streams_.empty() && now - busy_ns_ > kMaxIdleNs) return Drain();
-  if (now - read_ns_ < kKeepaliveNs) return;
-  if (pinged_ && now - read_ns_ > kKeepaliveNs + kKeepaliveTimeoutNs) {
-    return Refuse("the client is unresponsive");
-  }
-  if (std::exchange(pinged_, true)) return;
-  nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, nullptr);
-  Flush();
-}
-
-void Connection::Drain() {
-  if (socket_ == nullptr || std::exchange(draining_, true)) return;
-  nghttp2_submit_shutdown_notice(session_);
-  Flush();
-}
-
-// The client is believed no more. It is told why wherever it waits for an answer.
-void Connection::Dismiss(const absl::Status& why) {
-  for (Stream* stream : std::vector<Stream*>(streams_)) stream->OnDismissed(why);
-  draining_ = true;
-  Flush();
-  context_.loop.PostAfter(kDismissalNs, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->Close();
-  });
-}
-
-void Connection::Refuse(std::string_view why) {
-  if (socket_ == nullptr) return;
-  context_.on_refused(client_->address, why);
-  Close();
-}
-
-void Connection::Close() {
-  if (socket_ == nullptr) return;
-  const auto self = shared_from_this();
-  context_.loop.Cancel(deadline_timer_);
-  socket_->Close();
-  // This may be a callback of the socket's, or of the session's.
-  context_.loop.Post([socket = std::move(socket_), self] {
-    while (!self->streams_.empty()) self->ForgetStream(*self->streams_.back());
-    self->place_.reset();
-    self->users_.Release();
-    self->context_.on_closed(*self);
   });
 }
 

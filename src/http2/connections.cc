@@ -7,10 +7,10 @@
 namespace cairn::http2 {
 
 Connections::Connections(env::Executor& loop, const env::Clock& clock,
-                         const Application& application, std::shared_ptr<base::MemoryPool> budget)
+                         const Application& application, RequestMemory memory)
     : loop_(loop),
       application_(application),
-      budget_(std::move(budget)),
+      memory_(std::move(memory)),
       mailbox_(std::make_shared<Mailbox>(loop)),
       grpc_{.methods = application.methods,
             .mailbox = *mailbox_,
@@ -24,12 +24,13 @@ Connections::Connections(env::Executor& loop, const env::Clock& clock,
       context_{.loop = loop_,
                .clock = clock,
                .mailbox = *mailbox_,
-               .budget = budget_,
+               .memory = memory_,
+               .keepalive = application.keepalive,
                .responses = application.responses,
                .pool_user = application.pool_user,
                .begin = [this](Connection& connection, int32_t id,
                                const RequestHead& head) { return Begin(connection, id, head); },
-               .on_refused = application.on_refused,
+               .on_closing = application.on_closing,
                .on_request_refused = application.on_request_refused,
                .on_unbelieved = application.on_unbelieved,
                .on_closed = [this](const Connection& one) { open_.Forget(one); }},
@@ -48,7 +49,7 @@ void Connections::Serve(std::unique_ptr<env::Connection> socket,
                         std::shared_ptr<void> place) {
   if (open_.stopping()) return;
   const std::string address = socket->peer_address();
-  const auto client = std::make_shared<const Client>(
+  const auto client = std::make_shared<Client>(
       Client{.address = address, .name = PeerName(address), .caller = std::move(caller)});
   const auto connection =
       std::make_shared<Connection>(context_, std::move(socket), client, std::move(place));

@@ -32,8 +32,9 @@ struct Application {
   // Requests that are no calls.
   HttpHandler http;
   size_t max_message_bytes = 4 << 20;
-  // Hears why a client was cut off. On the loops.
-  std::function<void(std::string_view peer, std::string_view why)> on_refused;
+  Keepalive keepalive = {};
+  // On the loops.
+  OnClosing on_closing = [](std::string_view, CloseReason, std::string_view) {};
   // Hears which limit a request was over.
   std::function<void(std::string_view peer, std::string_view why)> on_request_refused =
       [](std::string_view, std::string_view) {};
@@ -54,7 +55,7 @@ class Connections {
  public:
   // The referents outlive it.
   Connections(env::Executor& loop, const env::Clock& clock, const Application& application,
-              std::shared_ptr<base::MemoryPool> budget);
+              RequestMemory memory);
 
   // Serves a client of which `received` was read already. `place` is let go when it has left.
   void Serve(std::unique_ptr<env::Connection> socket, std::shared_ptr<const Caller> caller,
@@ -69,8 +70,8 @@ class Connections {
 
   env::Executor& loop_;
   const Application& application_;
-  const std::shared_ptr<base::MemoryPool> budget_;  // shared with the requests that hold some
-  const std::shared_ptr<Mailbox> mailbox_;          // shared with what is posted
+  const RequestMemory memory_;
+  const std::shared_ptr<Mailbox> mailbox_;  // shared with what is posted
   size_t calls_ = 0;
   const GrpcContext grpc_;
   const Connection::Context context_;

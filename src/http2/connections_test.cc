@@ -8,91 +8,13 @@
 #include <string>
 #include <vector>
 
-#include "base/strings.h"
-#include "env/sim/sim_clock.h"
-#include "env/sim/sim_executor.h"
-#include "env/sim/sim_network.h"
-#include "http2/client_testing.h"
-#include "http2/limits.h"
+#include "http2/connections_testing.h"
 
 namespace cairn::http2 {
 namespace {
 
 using testing::ElementsAre;
 using testing::SizeIs;
-
-constexpr int64_t kSecond = 1'000'000'000;
-
-// A server and its clients on one thread, over a simulated network and simulated time.
-class ConnectionsTest : public testing::Test {
- protected:
-  ConnectionsTest() {
-    listener_ = server_host_->Listen("server:1").value();
-    Accept();
-  }
-  ~ConnectionsTest() override {
-    bool stopped = false;
-    connections_.Stop(10'000, [&] { stopped = true; });
-    executor_.RunFor(20 * kSecond);
-    EXPECT_TRUE(stopped) << "every call has ended";
-    listener_.reset();
-    executor_.RunUntilIdle();
-  }
-
-  void Accept() {
-    listener_->Accept([this](absl::StatusOr<std::unique_ptr<env::Connection>> accepted) {
-      if (!accepted.ok()) return;
-      connections_.Serve(*std::move(accepted), nullptr, "", nullptr);
-      Accept();
-    });
-  }
-
-  std::unique_ptr<TestClient> Connect(TestClient::Options options = {}) {
-    std::unique_ptr<TestClient> client;
-    client_host_->Connect("server:1", [&](auto connection) {
-      client = std::make_unique<TestClient>(*std::move(connection), options);
-    });
-    Run();
-    return client;
-  }
-
-  static TestClient::Headers EchoHeaders(const TestClient::Headers& more = {}) {
-    TestClient::Headers headers = {{":method", "POST"},
-                                   {":scheme", "http"},
-                                   {":path", "/test/Echo"},
-                                   {":authority", "server"},
-                                   {"content-type", "application/grpc+proto"}};
-    headers.insert(headers.end(), more.begin(), more.end());
-    return headers;
-  }
-
-  void Run(int64_t duration_ns = kSecond) { executor_.RunFor(duration_ns); }
-
-  env::SimClock clock_;
-  env::SimExecutor executor_{clock_};
-  env::SimRandom random_{1};
-  env::SimNetwork fabric_{clock_, executor_, random_};
-  const std::unique_ptr<env::Network> server_host_ = fabric_.AddHost("server", executor_);
-  const std::unique_ptr<env::Network> client_host_ = fabric_.AddHost("client", executor_);
-  TestServices services_;
-  std::string refused_;
-  const Application application_{
-      .methods = services_.methods,
-      .encode_status =
-          [](const absl::Status& status) {
-            return WireStatus{status.raw_code(), std::string(base::StdView(status.message())), ""};
-          },
-      .http =
-          [](const http::Request& request, const std::function<void(http::Response)>& respond) {
-            respond({.body = base::StrCat(request.method, " ", request.path, " ", request.query,
-                                          " ", request.body),
-                     .headers = {{"X-Test", "yes"}}});
-            return [] {};
-          },
-      .on_refused = [this](std::string_view /*peer*/, std::string_view why) { refused_ = why; }};
-  Connections connections_{executor_, clock_, application_, base::MemoryPool::New(4 << 20)};
-  std::unique_ptr<env::Listener> listener_;
-};
 
 TEST_F(ConnectionsTest, AnswersCallsWithOneMessage) {
   const auto client = Connect();
@@ -130,7 +52,7 @@ TEST_F(ConnectionsTest, AMessageOfManyFramesArrivesWhole) {
   EXPECT_EQ(client->answer(call).messages(), std::vector<std::string>{large});
 }
 
-// 4 MiB are there for all: two of them have to come one after the other.
+// Under 4 MiB are there for all: two of them have to come one after the other.
 TEST_F(ConnectionsTest, LongMessagesWaitForMemory) {
   const std::string large(3 << 20, 'L');
   std::vector<std::unique_ptr<TestClient>> clients;
@@ -143,23 +65,6 @@ TEST_F(ConnectionsTest, LongMessagesWaitForMemory) {
   for (size_t i = 0; i < clients.size(); ++i) {
     EXPECT_EQ(clients[i]->answer(calls[i]).messages(), std::vector<std::string>{large});
   }
-}
-
-TEST_F(ConnectionsTest, WhatNobodyAskedForHasTheSameBound) {
-  const auto client = Connect();
-  std::vector<int32_t> calls;
-  calls.reserve(10);
-  for (int i = 0; i < 10; ++i) calls.push_back(client->Call("/test/Silence", "", false));
-  for (const int32_t call : calls) client->SendMore(call, std::string(900'000, 'x'), false);
-  Run(60 * kSecond);
-  size_t refused = 0;
-  for (const int32_t call : calls) refused += client->answer(call).status() == "8" ? 1 : 0;
-  EXPECT_EQ(refused, 6u) << "there are 4 MiB, and a window has one";
-  const int32_t post = client->Request(
-      {{":method", "POST"}, {":scheme", "http"}, {":path", "/a"}, {":authority", "x"}},
-      std::string(100'000, 'b'));
-  Run();
-  EXPECT_EQ(client->answer(post).headers[":status"], "503");
 }
 
 TEST_F(ConnectionsTest, WhatIsWrongIsSaidInTheStatus) {
@@ -295,15 +200,19 @@ TEST_F(ConnectionsTest, AbuseEndsItsConnectionAlone) {
     Run(1'000'000);
   }
   EXPECT_FALSE(resetting->is_open());
+  EXPECT_EQ(resetting->goaway_reason(), "too_many_resets");
   const auto pinging = Connect();
-  for (int i = 0; i < 2 * kMaxPings; ++i) pinging->Ping();
+  for (int i = 0; i < 2 * kMaxUnearnedPings; ++i) pinging->Ping();
   Run(3 * kSecond);
   EXPECT_FALSE(pinging->is_open());
   EXPECT_EQ(refused_, "too many pings");
+  EXPECT_EQ(pinging->goaway_reason(), "too_many_pings");
   const auto garbled = Connect();
   garbled->SendRaw(std::string(1000, '\xee'));
   Run();
   EXPECT_FALSE(garbled->is_open());
+  EXPECT_TRUE(garbled->received_goaway());
+  EXPECT_THAT(closed_, ElementsAre("too_many_resets", "too_many_pings", "protocol_error"));
   const int32_t call = good->Call("/test/Echo", "x");
   Run();
   EXPECT_EQ(good->answer(call).status(), "0");
@@ -322,10 +231,10 @@ TEST_F(ConnectionsTest, AVanishedClientDoesNotHoldItsCalls) {
   const auto client = Connect();
   client->Call("/test/Silence", "");
   Run();
-  Run(kKeepaliveNs + kSecond);
+  Run(2 * Keepalive().timeout_ns);
   EXPECT_EQ(services_.cancelled, 0) << "it answers pings";
   fabric_.CutBoth("server", "client");
-  Run(kKeepaliveNs + 2 * kKeepaliveTimeoutNs);
+  Run(Keepalive().time_ns + Keepalive().timeout_ns + 5 * kSecond);
   EXPECT_EQ(services_.cancelled, 1);
 }
 
@@ -342,12 +251,53 @@ TEST_F(ConnectionsTest, AStopWaitsForWhatIsUnderWay) {
   Run();
   EXPECT_TRUE(stopped);
   EXPECT_EQ(client->answer(chat).status(), "0");
+  EXPECT_EQ(client->goaway_reason(), "shutting_down");
+}
+
+// The service is gone, and the stream stays open until the client has read its responses.
+TEST_F(ConnectionsTest, AFinishedServiceGetsNoFurtherEvent) {
+  const auto client = Connect({.window_bytes = 1'000});
+  std::vector<int32_t> calls;
+  for (int i = 0; i < 4; ++i) {
+    calls.push_back(client->Request(HeadersOf("/test/Quit"), "", false));
+    client->Pause(calls.back());
+  }
+  Run();
+  ASSERT_EQ(services_.done, 4);
+
+  client->SendMore(calls[0], "", true);
+  client->SendMore(calls[1], MessagePrefix(1) + "x", false);
+  client->SendMore(calls[2], MessagePrefix(1, 7), false);
+  client->Reset(calls[3]);
+  Run();
+  calls.pop_back();
+  for (const int32_t call : calls) client->Resume(call);
+  Run(60 * kSecond);
+
+  for (const int32_t call : calls) EXPECT_EQ(client->answer(call).status(), "9");
+  EXPECT_EQ(services_.done, 4);
+  EXPECT_EQ(services_.cancelled, 0);
+}
+
+TEST_F(ConnectionsTest, AnUnreadableMessageEndsAStreamAfterTheEarlierAnswers) {
+  const auto client = Connect();
+  const std::string two = MessagePrefix(1) + "a" + MessagePrefix(1) + "b";
+  const int32_t too_long = client->Request(HeadersOf("/test/Chat"), two + MessagePrefix(5 << 20));
+  const int32_t cut = client->Request(HeadersOf("/test/Chat"), two + MessagePrefix(10) + "half");
+  Run();
+
+  EXPECT_THAT(client->answer(too_long).messages(), ElementsAre("a", "b"));
+  EXPECT_EQ(client->answer(too_long).status(), "8");
+  EXPECT_THAT(client->answer(cut).messages(), ElementsAre("a", "b"));
+  EXPECT_EQ(client->answer(cut).status(), "13");
+  EXPECT_EQ(services_.cancelled, 0);
 }
 
 // Whatever is sent in whatever pieces: the server neither fails nor leaves a call behind.
 TEST_F(ConnectionsTest, SurvivesClientsThatDoAnything) {
-  const std::vector<std::string> paths = {"/test/Echo", "/test/Chat", "/test/Silence",
-                                          "/test/Source", "/test/Nothing"};
+  const std::vector<std::string> paths = {"/test/Echo",   "/test/Chat",    "/test/Silence",
+                                          "/test/Source", "/test/Nothing", "/test/Keep",
+                                          "/test/Quit"};
 #if defined(CAIRN_SANITIZED)
   constexpr int kRounds = 20;
 #else
@@ -377,6 +327,7 @@ TEST_F(ConnectionsTest, SurvivesClientsThatDoAnything) {
           }
           break;
         default:
+          services_.AnswerKept();
           Run(static_cast<int64_t>(random_.Below(20'000'000)));
       }
     }

@@ -4,6 +4,8 @@
 #include <thread>
 
 #include "absl/strings/escaping.h"
+#include "base/check.h"
+#include "base/error_info.h"
 #include "base/outcome.h"
 #include "base/strings.h"
 #include "http2/limits.h"
@@ -22,8 +24,7 @@ GrpcStream::GrpcStream(const GrpcContext& context, Connection& connection, int32
       client_(connection.client()),
       method_(context.methods.Find(head.path)),
       encoding_(ParseEncoding(head.encoding)),
-      headers_(head.others),
-      opened_ns_(connection.now_ns()) {
+      headers_(head.others) {
   Open(head);
 }
 
@@ -44,6 +45,15 @@ void GrpcStream::Open(const RequestHead& head) {
     return Abort(absl::ResourceExhaustedError(
         base::StrCat("the call's metadata exceeds ", kMaxHeaderBytes, " bytes")));
   }
+  if (client_->abandoned_calls >= kMaxAbandonedCalls) {
+    constexpr std::string_view kWhy =
+        "too many cancelled or expired calls of this connection are still running; try again later";
+    connection()->TellRefused(kWhy);
+    return Abort(
+        base::MakeError(absl::StatusCode::kResourceExhausted, kWhy, base::reason::kOverloaded));
+  }
+  if (method_->second.keeps_requests) input().AllowReadAhead();
+
   const auto shown = header("authorization");
   if (!context_.log_in || !shown) return Start();
   CheckPassword(*shown);
@@ -84,10 +94,7 @@ void GrpcStream::OnLoggedIn(std::shared_ptr<const Caller> caller) {
 
 void GrpcStream::StartLate() {
   Start();
-  if (!starting_) return;
   Deliver();
-  if (starting_ && data_ended_) return OnDataEnd();
-  ConsumeAll();
 }
 
 bool GrpcStream::AdmitUser() {
@@ -101,8 +108,10 @@ bool GrpcStream::AdmitUser() {
   if (admitted.ok()) return true;
   own.TellRefused(base::StdView(admitted.message()));
   Abort(admitted);
-  context_.loop.Post([weak = own.weak_from_this()] {
-    if (const auto open = weak.lock()) open->Drain();
+  context_.loop.Post([weak = own.weak_from_this(), admitted] {
+    if (const auto open = weak.lock()) {
+      open->Retire(CloseReason::kConnectionLimit, base::StdView(admitted.message()));
+    }
   });
   return false;
 }
@@ -125,15 +134,15 @@ bool GrpcStream::Pause(const Traffic& traffic, void (GrpcStream::*resume)()) {
 }
 
 void GrpcStream::ResumeReading() {
-  read_paused_ = false;
-  reading_ = true;
+  if (!service_ || service_->read() != RunningService::Read::kPaused) return;
+  service_->set_read(RunningService::Read::kWanted);
   Deliver();
-  if (reading_) ConsumeAll();
 }
 
 void GrpcStream::Start() {
   if (!AdmitUser()) return;
-  if (connection()->now_ns() - opened_ns_ < kMaxStartPauseNs && Pause({}, &GrpcStream::StartLate)) {
+  if (connection()->now_ns() - opened_ns() < kMaxStartPauseNs &&
+      Pause({}, &GrpcStream::StartLate)) {
     return;
   }
   starting_ = !method_->second.many_requests;
@@ -159,97 +168,64 @@ std::optional<std::string_view> GrpcStream::header(std::string_view name) const 
 // ---- requests ----
 
 void GrpcStream::OnData(std::string_view bytes) {
-  unconsumed_ += bytes.size();
-  if (answered_) return ConsumeAll();  // nobody wants it any more
-  // What is whole and wanted is not copied.
-  while (untaken().empty() && (starting_ || reading_)) {
-    const size_t size = MessageIn(bytes);
-    if (size == 0) break;
-    Take(bytes.substr(0, size));
-    bytes.remove_prefix(size);
+  // Most requests arrive in one piece, and are not copied.
+  if (starting_ && input().bytes().empty()) {
+    const absl::StatusOr<size_t> size = MessageSize(bytes);
+    if (size.ok() && *size <= bytes.size()) return Take(bytes.substr(0, *size));
   }
-  input_.append(bytes);
-  Deliver();
-  if (starting_ || reading_) return ConsumeAll();
-  // Nobody has asked for it yet.
-  if (answered_ || untaken().size() <= kFreeMessageBytes || backlog_.size_bytes() > 0) return;
-  backlog_ = connection()->TakeMemory(*this, kStreamWindowBytes);
-  if (backlog_.size_bytes() == 0) {
-    Abort(absl::ResourceExhaustedError("the server has no memory left for more requests"));
-  }
-}
-
-void GrpcStream::OnDataEnd() {
-  data_ended_ = true;
-  if (starting_) {
-    starting_ = false;
-    return Abort(absl::InternalError("the call ended without a complete request"));
-  }
+  input().Append(bytes);
   Deliver();
 }
 
-size_t GrpcStream::MessageIn(std::string_view bytes) {
-  if (bytes.size() < kPrefixBytes || answered_) return 0;
+void GrpcStream::OnDataEnd() { Deliver(); }
+
+absl::StatusOr<size_t> GrpcStream::MessageSize(std::string_view bytes) const {
+  if (bytes.size() < kPrefixBytes) return kPrefixBytes;
   size_t size = 0;
   for (size_t i = 1; i < kPrefixBytes; ++i) size = size << 8 | static_cast<uint8_t>(bytes[i]);
-  const auto flags = static_cast<uint8_t>(bytes[0]);
-  if (flags > kCompressed) {
-    Abort(absl::InternalError("a message has an invalid gRPC compression flag"));
-    return 0;
+
+  if (static_cast<uint8_t>(bytes[0]) > kCompressed) {
+    return absl::InternalError("a message has an invalid gRPC compression flag");
   }
   if (size > context_.max_message_bytes) {
-    Abort(absl::ResourceExhaustedError(
-        base::StrCat("a request of ", size, " bytes; the limit is ", context_.max_message_bytes)));
-    return 0;
+    return absl::ResourceExhaustedError(
+        base::StrCat("a request of ", size, " bytes; the limit is ", context_.max_message_bytes));
   }
-  if (bytes.size() >= kPrefixBytes + size) return kPrefixBytes + size;
-  if (size <= kFreeMessageBytes || connection() == nullptr) return 0;
-  if (!message_began_ns_) message_began_ns_ = connection()->now_ns();
-  if (bytes.size() > kFreeMessageBytes && memory_.empty() && !awaits_memory_) {
-    memory_ = connection()->TakeMemory(
-        *this, size, base::SpeedOf(bytes.size(), connection()->now_ns() - *message_began_ns_));
-    awaits_memory_ = memory_.size_bytes() == 0;
-    wants_memory_ = true;
-  }
-  return 0;
+  return kPrefixBytes + size;
 }
 
-void GrpcStream::OnMemory(base::MemoryPool::Share share) {
-  awaits_memory_ = false;
-  if (!wants_memory_) return;  // the message has come whole meanwhile
-  memory_ = std::move(share);
-  ConsumeAll();
+bool GrpcStream::wants_message() const {
+  return starting_ || (service_ && service_->read() == RunningService::Read::kWanted);
 }
 
-// Whoever waits for the memory of a message that does not come would wait for ever.
-void GrpcStream::Poll(int64_t /*now_ns*/) {
-  if (caller_ != nullptr && !answered_) {
-    const absl::Status valid = caller_->CheckExpiry();
-    if (!valid.ok()) return Abort(base::WithUnknownOutcome(valid));
+void GrpcStream::Deliver() {
+  if (!wants_message()) return;
+  if (!starting_ && (answered_ || connection() == nullptr || !input_error_.ok())) {
+    return service_->EndMessages(input_error_);
   }
-  if (memory_.empty() || !connection()->HasStalledUpload(*this)) return;
-  memory_.Release();
-  Abort(absl::DeadlineExceededError("timed out waiting for the rest of a request"));
-}
 
-void GrpcStream::DropInput(size_t size_bytes) {
-  input_taken_ += size_bytes;
-  if (input_taken_ < input_.size()) return;
-  input_taken_ = 0;
-  backlog_.Release();
-  if (input_.capacity() > kFreeMessageBytes) {
-    input_ = {};
-  } else {
-    input_.clear();
+  const std::string_view bytes = input().bytes();
+  const absl::StatusOr<size_t> size = MessageSize(bytes);
+  if (!size.ok()) return FailInput(size.status());
+  if (bytes.size() < *size) {
+    if (!input_ended()) {
+      if (bytes.size() >= kPrefixBytes) input().Await(*size);
+      return;
+    }
+    if (!starting_ && bytes.empty()) return service_->EndMessages(absl::OkStatus());
+    return FailInput(absl::InternalError("the call ended without a complete request"));
   }
+
+  if (method_->second.keeps_requests) {
+    message_memory_ = input().Keep(*size + kKeptMessageOverheadBytes);
+    if (message_memory_ == nullptr) return;
+  }
+  Take(bytes.substr(0, *size));
+  message_memory_.reset();
+  input().Drop(*size);
 }
 
 void GrpcStream::Take(std::string_view message) {
-  const size_t consumed = std::min(unconsumed_, message.size());
-  unconsumed_ -= consumed;
-  if (connection() != nullptr) connection()->Consume(*this, consumed);
-  wants_memory_ = false;
-  message_began_ns_.reset();
   const bool compressed = static_cast<uint8_t>(message[0]) == kCompressed;
   message.remove_prefix(kPrefixBytes);
   std::string plain;
@@ -257,73 +233,79 @@ void GrpcStream::Take(std::string_view message) {
     auto decompressed = *encoding_ == Encoding::kIdentity
                             ? absl::InternalError("a compressed message without grpc-encoding")
                             : Decompress(message, *encoding_, context_.max_message_bytes);
-    if (!decompressed.ok()) return Abort(decompressed.status());
+    if (!decompressed.ok()) return FailInput(decompressed.status());
     plain = *std::move(decompressed);
     message = plain;
+    if (message_memory_ != nullptr) {
+      message_memory_->Resize(message_memory_->size_bytes() + plain.size());
+    }
   }
+
   Charge({.requests = 1, .received_bytes = message.size()});
-  if (std::exchange(starting_, false)) {
-    ++context_.calls;
-    return method_->second.start(*this, message);
-  }
-  reading_ = false;
-  events_->OnMessage(message);
+  if (!starting_) return service_->GiveMessage(message);
+  starting_ = false;
+  ++context_.calls;
+  method_->second.start(*this, message);
+  input().Discard();
 }
 
-void GrpcStream::Deliver() {
-  if (!reading_ && !starting_) return;
-  const size_t size = MessageIn(untaken());
-  if (!reading_ && !starting_) return;  // it is no message, which ended the call
-  if (size > 0) {
-    Take(untaken().substr(0, size));
-    DropInput(size);
-    memory_.Release();
-  } else if (starting_) {
-    return;
-  } else if (data_ended_ || connection() == nullptr || answered_) {
-    reading_ = false;
-    events_->OnNoMessage();
-  }
+void GrpcStream::FailInput(const absl::Status& why) {
+  if (!service_) return Abort(why);
+  input_error_ = why;
+  input().Discard();
+  Deliver();
 }
 
-void GrpcStream::ConsumeAll() {
-  if (connection() != nullptr && !awaits_memory_)
-    connection()->Consume(*this, std::exchange(unconsumed_, 0));
+void GrpcStream::Poll(int64_t unanswered_ns) {
+  if (answered_) return;
+  if (caller_ != nullptr) {
+    const absl::Status valid = caller_->CheckExpiry();
+    if (!valid.ok()) return Abort(base::WithUnknownOutcome(valid));
+  }
+  if (needs_live_client() && unanswered_ns >= kLiveClientTimeoutNs) {
+    constexpr std::string_view kWhy = "a group member has not answered a ping for 30 s";
+    connection()->TellRefused(kWhy);
+    return Abort(absl::UnavailableError(base::AbslView(kWhy)));
+  }
+  // Whoever waits for the memory of a message that does not come would wait for ever.
+  if (input().HasStalled()) {
+    FailInput(absl::DeadlineExceededError("timed out waiting for the rest of a request"));
+  }
 }
 
 // ---- answers ----
 
 void GrpcStream::Apply(Operation operation) {
+  CAIRN_CHECK(service_.has_value(), "Finish or Answer is a service's last operation");
+  const bool is_open = connection() != nullptr && !answered_;
   switch (operation.kind) {
     case Kind::kRead:
-      read_paused_ = Pause({}, &GrpcStream::ResumeReading);
-      if (!read_paused_) ResumeReading();
+      service_->set_read(RunningService::Read::kPaused);
+      if (!Pause({}, &GrpcStream::ResumeReading)) ResumeReading();
       return;
     case Kind::kSendHeaders:
-      if (connection() != nullptr && !answered_) Respond(true);
-      return events_->OnWritten(connection() != nullptr);
+      if (is_open) Respond(true);
+      service_->BeginWrite();
+      return service_->CompleteWrite(connection() != nullptr);
     case Kind::kWrite:
-      if (connection() == nullptr || answered_) return events_->OnWritten(false);
+      service_->BeginWrite();
+      if (!is_open) return service_->CompleteWrite(false);
       Append(std::move(operation.message));
       Respond(true);
       Send();
-      write_owed_ = true;
       if (output().size_bytes() < kStreamOutputBytes) OnRoom();
       return;
     case Kind::kAnswer:
-      if (connection() != nullptr && !answered_) Append(std::move(operation.message));
+      if (is_open) Append(std::move(operation.message));
       [[fallthrough]];
     case Kind::kFinish:
-      if (connection() != nullptr && !answered_) EndWith(operation.status);
-      finished_ = true;
-      --context_.calls;
-      events_->OnDone();
-      return DeleteWhenOver();
+      if (is_open) EndWith(operation.status);
+      return EndService(operation.status);
   }
 }
 
 void GrpcStream::OnRoom() {
-  if (std::exchange(write_owed_, false)) events_->OnWritten(true);
+  if (service_) service_->CompleteWrite(true);
 }
 
 void GrpcStream::Append(Message message) {
@@ -340,6 +322,7 @@ void GrpcStream::Respond(bool body) {
 
 void GrpcStream::EndWith(const absl::Status& status) {
   answered_ = true;
+  input().Discard();
   const WireStatus wire = status.ok() ? WireStatus() : context_.encode_status(status);
   Headers trailers = {{"grpc-status", base::StrCat(wire.code)}};
   if (!wire.message.empty()) trailers.emplace_back("grpc-message", PercentEncoded(wire.message));
@@ -362,8 +345,11 @@ void GrpcStream::EndWith(const absl::Status& status) {
 void GrpcStream::Abort(const absl::Status& status) {
   if (connection() != nullptr && !answered_) EndWith(status);
   starting_ = false;
-  ConsumeAll();
-  if (events_ != nullptr) TellCancelled();
+  if (service_) service_->Cancel();
+}
+
+void GrpcStream::OnDismissed(const absl::Status& why) {
+  Abort(service_ ? base::WithUnknownOutcome(why) : why);
 }
 
 void GrpcStream::OnDeadline() {
@@ -371,20 +357,23 @@ void GrpcStream::OnDeadline() {
 }
 
 void GrpcStream::OnClosed() {
-  if (events_ != nullptr && !finished_) TellCancelled();
+  if (service_) {
+    ++client_->abandoned_calls;
+    service_->Cancel();
+  }
   DeleteWhenOver();
 }
 
-void GrpcStream::TellCancelled() {
-  if (finished_ || std::exchange(cancelled_, true)) return;
-  events_->OnCancel();
-  reading_ |= std::exchange(read_paused_, false);
-  if (std::exchange(reading_, false)) events_->OnNoMessage();
-  if (std::exchange(write_owed_, false)) events_->OnWritten(false);
+void GrpcStream::EndService(const absl::Status& status) {
+  if (!absl::IsCancelled(status)) client_->floods.NoteWork();
+  if (connection() == nullptr) --client_->abandoned_calls;
+  --context_.calls;
+  service_.reset();
+  DeleteWhenOver();
 }
 
 void GrpcStream::DeleteWhenOver() {
-  if (connection() == nullptr && (events_ == nullptr || finished_)) delete this;
+  if (connection() == nullptr && !service_) delete this;
 }
 
 }  // namespace cairn::http2

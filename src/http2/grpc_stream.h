@@ -18,6 +18,7 @@
 #include "http2/grpc_wire.h"
 #include "http2/mailbox.h"
 #include "http2/method_table.h"
+#include "http2/running_service.h"
 #include "http2/stream.h"
 
 namespace cairn::http2 {
@@ -49,14 +50,20 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   void OnDataEnd() override;
   void OnRoom() override;
   void OnDeadline() override;
-  void OnDismissed(const absl::Status& why) override { Abort(why); }
-  void OnMemory(base::MemoryPool::Share share) override;
+  void OnDismissed(const absl::Status& why) override;
+  void OnMemory() override { Deliver(); }
   std::shared_ptr<const Caller> opener() const override { return caller(); }
-  void Poll(int64_t now_ns) override;
+  bool holds_response_memory() const override {
+    return method_ != nullptr && !method_->second.many_requests;
+  }
+  bool needs_live_client() const override {
+    return method_ != nullptr && method_->second.needs_live_client;
+  }
+  void Poll(int64_t unanswered_ns) override;
   void OnClosed() override;
 
   // ---- ServerCall ----
-  void TellTo(CallEvents& events) override { events_ = &events; }
+  void TellTo(CallEvents& events) override { service_.emplace(events); }
   void Read() override { context_.mailbox.Post({this, Kind::kRead}); }
   void Write(Message message) override {
     context_.mailbox.Post({this, Kind::kWrite, std::move(message)});
@@ -68,6 +75,7 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   void Answer(Message message) override {
     context_.mailbox.Post({this, Kind::kAnswer, std::move(message)});
   }
+  std::shared_ptr<void> TakeMessageMemory() override { return std::move(message_memory_); }
   std::string_view method() const override { return method_->first; }
   std::string peer() const override { return client_->name; }
   std::shared_ptr<const Caller> caller() const override {
@@ -97,53 +105,41 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   bool Pause(const Traffic& traffic, void (GrpcStream::*resume)());
   void Charge(const Traffic& traffic) const;
   void ResumeReading();
-  // Hands the service the complete messages that it waits for.
+  bool wants_message() const;
+  // Hands the service the next message, if it waits for one and that is complete.
   void Deliver();
-  // The length of the next message in `bytes`, with its prefix; 0 while the message is incomplete.
-  size_t MessageIn(std::string_view bytes);
-  std::string_view untaken() const { return std::string_view(input_).substr(input_taken_); }
-  void DropInput(size_t size_bytes);
+  // The length of the first message in `bytes`, with its prefix; only that of a prefix while that
+  // is incomplete. Errors: INTERNAL, RESOURCE_EXHAUSTED.
+  absl::StatusOr<size_t> MessageSize(std::string_view bytes) const;
   void Take(std::string_view message);
-  void ConsumeAll();
+  // The next message is unreadable. A service that runs answers the earlier ones first.
+  void FailInput(const absl::Status& why);
   void Append(Message message);
   void Respond(bool body);
   void EndWith(const absl::Status& status);
   // Ends the call for the client, in any state of the service.
   void Abort(const absl::Status& status);
-  void TellCancelled();
+  void EndService(const absl::Status& status);
   void DeleteWhenOver();
 
   const GrpcContext& context_;
-  const std::shared_ptr<const Client> client_;
+  const std::shared_ptr<Client> client_;
   const std::pair<const std::string_view, Method>* const method_;  // null: there is none
   const std::optional<Encoding> encoding_;
   const std::vector<std::pair<std::string, std::string>> headers_;
-  CallEvents* events_ = nullptr;
-  std::shared_ptr<const Caller> caller_;  // the user that logged in with this call
+  std::optional<RunningService> service_;  // from its start until it finishes
+  std::shared_ptr<const Caller> caller_;   // the user that logged in with this call
   struct Link;
   const std::shared_ptr<Link>& link();
   std::shared_ptr<Link> link_;  // shared with the password check and with timers
-  int64_t opened_ns_;
   int64_t timeout_ns_ = 0;
-  bool read_paused_ = false;  // the service awaits a message, but a quota holds it back
 
-  std::string input_;  // received bytes; those before input_taken_ are consumed
-  size_t input_taken_ = 0;
-  base::MemoryPool::Share memory_;   // of a long message that is not whole yet
-  base::MemoryPool::Share backlog_;  // of the bytes that came before the service asked for them
-  bool awaits_memory_ = false;       // the memory was requested
-  bool wants_memory_ = false;        // the message is still not whole
-  std::optional<int64_t> message_began_ns_;  // of a message that is not whole yet
-  size_t unconsumed_ = 0;                    // of the stream's window
-  bool starting_ = false;                    // the one request of the call is awaited
-  bool reading_ = false;                     // the service awaits a message
-  bool data_ended_ = false;
+  bool starting_ = false;  // the one request of the call is awaited
+  absl::Status input_error_;
+  std::shared_ptr<base::MemoryPool::Share> message_memory_;  // during the service's OnMessage
 
-  bool responded_ = false;   // headers were sent
-  bool write_owed_ = false;  // an OnWritten
-  bool answered_ = false;    // the client was told how the call ends
-  bool cancelled_ = false;   // the service was told
-  bool finished_ = false;    // by the service
+  bool responded_ = false;  // headers were sent
+  bool answered_ = false;   // the client was told how the call ends
 };
 
 }  // namespace cairn::http2

@@ -1,7 +1,9 @@
 #include "http2/http_stream.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "base/strings.h"
 #include "http2/limits.h"
 
@@ -12,8 +14,7 @@ HttpStream::HttpStream(env::Executor& loop, const HttpHandler& handler, Connecti
     : Stream(connection, id),
       loop_(loop),
       handler_(handler),
-      link_(std::make_shared<Link>(Link{this})),
-      opened_ns_(connection.now_ns()) {
+      link_(std::make_shared<Link>(Link{this})) {
   const size_t query = head.path.find('?');
   request_.method = head.method;
   request_.path = head.path.substr(0, query);
@@ -23,6 +24,9 @@ HttpStream::HttpStream(env::Executor& loop, const HttpHandler& handler, Connecti
   request_.headers.emplace_back("content-type", head.content_type);
   request_.headers.emplace_back("grpc-encoding", head.encoding);
   request_.headers.emplace_back("grpc-timeout", head.timeout);
+  if (!absl::SimpleAtoi(base::AbslView(request_.Header("content-length")), &expected_bytes_)) {
+    expected_bytes_ = 0;
+  }
   request_.address = connection.client()->address;
   const auto& caller = connection.client()->caller;
   if (caller != nullptr && caller->has_certificate()) {
@@ -45,43 +49,38 @@ HttpStream::HttpStream(env::Executor& loop, const HttpHandler& handler, Connecti
 HttpStream::~HttpStream() { link_->stream = nullptr; }
 
 void HttpStream::OnData(std::string_view bytes) {
-  if (connection() != nullptr) connection()->Consume(*this, bytes.size());
+  input().Append(bytes);
   if (answered_) return;
   if (refusal_) {
     dropped_bytes_ += bytes.size();
     if (dropped_bytes_ > kMaxDroppedBytes) Answer(*std::move(refusal_));
     return;
   }
-  if (request_.body.size() + bytes.size() > kMaxBodyBytes) {
+  const size_t received = input().bytes().size();
+  if (std::max(received, expected_bytes_) > kMaxBodyBytes) {
     return Refuse(413, base::StrCat("the request's body is longer than the limit of ",
                                     kMaxBodyBytes, " bytes"));
   }
-  if (request_.body.size() + bytes.size() > kFreeMessageBytes && memory_.size_bytes() == 0) {
-    memory_ = connection()->TakeMemory(
-        *this, kMaxBodyBytes,
-        base::SpeedOf(kFreeMessageBytes, connection()->now_ns() - opened_ns_));
-    if (memory_.size_bytes() == 0) {
-      return Refuse(503, "too many concurrent large requests: no memory is left; try again");
-    }
-  }
-  request_.body.append(bytes);
+
+  if (expected_bytes_ > 0) return input().Await(expected_bytes_);
+  // A body of unknown length gets room for one byte beyond the limit, which shows that it is over.
+  if (received >= kMinInitialWindowBytes / 2) input().Await(kMaxBodyBytes + 1);
 }
 
 void HttpStream::Refuse(int status, const std::string& why) {
   connection()->TellRefused(why);
-  request_.body = {};
-  memory_ = {};
+  input().Discard();
   refusal_ = http::Refusal(status, request_.Header("content-type"), why);
 }
 
-void HttpStream::Poll(int64_t /*now_ns*/) {
-  if (memory_.empty() || input_ended() || !connection()->HasStalledUpload(*this)) return;
-  Refuse(503, "timed out waiting for the rest of a request");
+void HttpStream::Poll(int64_t /*unanswered_ns*/) {
+  if (input().HasStalled()) Refuse(503, "timed out waiting for the rest of a request");
 }
 
 void HttpStream::OnDataEnd() {
   if (answered_) return;
   if (refusal_) return Answer(*std::move(refusal_));
+  request_.body = input().TakeAll();
   abandon_ = handler_(request_, [link = link_, &loop = loop_](http::Response response) {
     loop.Post([link, response = std::move(response)]() mutable {
       if (link->stream != nullptr) link->stream->Answer(std::move(response));
@@ -96,6 +95,7 @@ void HttpStream::OnDismissed(const absl::Status& why) {
 void HttpStream::Answer(http::Response response) {
   abandon_ = nullptr;
   if (connection() == nullptr || std::exchange(answered_, true)) return;
+  input().Discard();
   Headers headers = {{":status", base::StrCat(response.status)},
                      {"server", "cairn"},
                      {"content-type", response.content_type},

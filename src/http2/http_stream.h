@@ -30,7 +30,7 @@ class HttpStream final : public Stream {
   void OnData(std::string_view bytes) override;
   void OnDataEnd() override;
   void OnDismissed(const absl::Status& why) override;
-  void Poll(int64_t now_ns) override;
+  void Poll(int64_t unanswered_ns) override;
   void OnClosed() override;
 
  private:
@@ -49,9 +49,8 @@ class HttpStream final : public Stream {
   const HttpHandler& handler_;
   http::Request request_;
   const std::shared_ptr<Link> link_;
-  const int64_t opened_ns_;
-  std::function<void()> abandon_;   // while an answer is awaited
-  base::MemoryPool::Share memory_;  // of a long body
+  size_t expected_bytes_ = 0;      // of the body, if the request has said it
+  std::function<void()> abandon_;  // while an answer is awaited
   bool answered_ = false;
   std::optional<http::Response> refusal_;  // waits for the end of the request
   size_t dropped_bytes_ = 0;

@@ -8,9 +8,19 @@ namespace cairn::http2 {
 
 // Streams of one connection at a time; a client that wants more waits in its own queue.
 inline constexpr uint32_t kMaxStreams = 1024;
-// What a client may send before it hears that something was taken: of one stream, enough for
-// 1 GB/s at a millisecond's distance; of all streams of a connection.
-inline constexpr int32_t kStreamWindowBytes = 1 << 20;
+// Calls of one connection whose clients have left, and whose services have not finished. Beyond
+// this, new calls are rejected: cancelling does not let a client exceed kMaxStreams without bound.
+inline constexpr size_t kMaxAbandonedCalls = 4096;
+// The window with which a stream begins is as large as lets the pool of windows cover this many.
+// The lower bound admits most requests in one round trip; the upper one is HTTP/2's default.
+inline constexpr size_t kCoveredInitialWindows = 2048;
+inline constexpr size_t kMinInitialWindowBytes = 4 << 10;
+inline constexpr size_t kMaxInitialWindowBytes = 65'535;
+// The largest window of a stream, beside a long message: enough for 1 GB/s at a millisecond's
+// distance.
+inline constexpr size_t kMaxWindowBytes = 1 << 20;
+// Bytes on their way on all streams of a connection. They are returned on arrival, so that a paused
+// stream does not stop the others; the streams' windows bound the memory.
 inline constexpr int32_t kConnectionWindowBytes = 8 << 20;
 // Of one request, names and values with the 32 bytes that HTTP/2 counts for each. Browsers' cookies
 // and traces fit.
@@ -19,11 +29,12 @@ inline constexpr size_t kMaxHeaderBytes = 16 << 10;
 inline constexpr size_t kMaxBodyBytes = 2 << 20;
 // What a client goes on sending behind a refusal is dropped up to here; then its stream is cut off.
 inline constexpr size_t kMaxDroppedBytes = 16 << 20;
-// Messages up to this size are read as they come. For a longer one, its bytes are taken from the
-// memory of all connections first.
-inline constexpr size_t kFreeMessageBytes = 64 << 10;
+// A window grows to hold a message of up to this size. A longer one waits for memory of its own.
+inline constexpr size_t kShortMessageBytes = 64 << 10;
+// What a service needs for a request that it keeps, beside the request's bytes.
+inline constexpr size_t kKeptMessageOverheadBytes = 512;
 
-// How long such a message may stall while nobody waits for its memory.
+// How long a message with memory of its own may stall while nobody waits for its memory.
 inline constexpr int64_t kMessageNs = 5LL * 60 * 1'000'000'000;
 
 // Read at once: a little of a connection that is idle, more of one that keeps us busy. The first is
@@ -37,19 +48,25 @@ inline constexpr size_t kStreamOutputBytes = 64 << 10;
 
 // How often connections are looked at for what follows.
 inline constexpr int64_t kLookNs = 1'000'000'000;
-// A connection that was silent for the first time is asked for a sign of life, and closed when none
-// comes within the second: a vanished client does not hold its streams for the hours of TCP.
-inline constexpr int64_t kKeepaliveNs = 30'000'000'000;
-inline constexpr int64_t kKeepaliveTimeoutNs = 10'000'000'000;
+// A call that needs a live client ends after 40 s of silence, whatever the keepalive settings are:
+// the first time until a ping, and the second for its answer.
+inline constexpr int64_t kLiveClientPingNs = 10'000'000'000;
+inline constexpr int64_t kLiveClientTimeoutNs = 30'000'000'000;
 // A connection without any call gives its descriptor back after this.
 inline constexpr int64_t kMaxIdleNs = 15LL * 60 * 1'000'000'000;
 // The client's settings must come within this.
 inline constexpr int64_t kGreetingNs = 10'000'000'000;
-// How long a write may stall.
-inline constexpr int64_t kWriteTimeoutNs = 60'000'000'000;
-// For the last words to a client that is believed no more, as security::kTlsGoodbyeNs.
+// For the last words to a client that is cut off, as security::kTlsGoodbyeNs.
 inline constexpr int64_t kDismissalNs = 1'000'000'000;
-// Pings that a client may send between two looks; more is abuse and ends the connection.
-inline constexpr int kMaxPings = 100;
+
+// Pings that a client may send between two looks, beside those that its calls have earned. A slow
+// client pings long after the frames were sent, so it may save about a socket buffer's worth.
+inline constexpr int kMaxUnearnedPings = 100;
+inline constexpr int kMaxEarnedPings = 1 << 18;
+// A reset is rapid if it ends an unanswered call within this time. A connection may have that many
+// in a row, without any response or completed call between them, and that many more for each look.
+inline constexpr int64_t kRapidResetNs = 10'000'000;
+inline constexpr int kMaxRapidResets = 4096;
+inline constexpr int kForgivenRapidResets = 100;
 
 }  // namespace cairn::http2

@@ -16,6 +16,10 @@ struct Method {
   using Start = std::function<void(ServerCall& call, std::string_view request)>;
 
   bool many_requests = false;
+  // The service holds each of many requests until it has answered, so each needs memory first.
+  bool keeps_requests = false;
+  // The open call tells others that its client is alive, so it ends soon when that is silent.
+  bool needs_live_client = false;
   Start start;
 };
 

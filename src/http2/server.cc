@@ -21,7 +21,7 @@ port::ClientLoops::Options Server::LoopOptions() {
           .tls = options_.tls,
           .context = [](const security::TlsIdentity& identity) { return identity.http2; },
           .on_tls_refused = options_.on_tls_refused,
-          .on_lost = application_.on_refused,
+          .on_lost = options_.on_lost,
           .serve =
               [this](size_t loop, port::Arrival arrival) {
                 std::shared_ptr<const Caller> caller;

@@ -19,8 +19,8 @@ namespace cairn::http2 {
 
 struct ServerOptions {
   size_t loops = 1;
-  // For the requests that are on their way in, of all connections. Shared with their shares.
-  std::shared_ptr<base::MemoryPool> requests = base::MemoryPool::New(256 << 20);
+  // For the requests that are on their way in, of all connections.
+  RequestMemory requests{256 << 20};
   // With it, connections begin with a handshake. Outlives the server.
   const security::CurrentTls* tls = nullptr;
   // Who is behind a certificate, in PEM with those that were sent with it; "" when none was shown.
@@ -29,6 +29,9 @@ struct ServerOptions {
   // Hears of handshakes that failed, on the loops.
   std::function<void(const std::string& peer, const absl::Status& why)> on_tls_refused =
       [](const std::string&, const absl::Status&) {};
+  // Hears of connections that could not be moved to a loop.
+  std::function<void(const std::string& peer, std::string_view why)> on_lost =
+      [](const std::string&, std::string_view) {};
 };
 
 class Server {

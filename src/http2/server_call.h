@@ -44,8 +44,9 @@ class CallEvents {
  public:
   // The next request, after Read. `message` is valid until this returns.
   virtual void OnMessage(std::string_view message) = 0;
-  // Comes instead of OnMessage: the client has ended its messages, or is gone.
-  virtual void OnNoMessage() = 0;
+  // Comes instead of OnMessage. With OK, the client has ended its messages, or is gone. Otherwise
+  // the next message is unreadable: answer the earlier ones, and finish with `why`.
+  virtual void OnNoMessage(const absl::Status& why) = 0;
   // After Write or SendHeaders: there is room for the next message. Not `ok`: the client is gone.
   virtual void OnWritten(bool ok) = 0;
   // At any time before OnDone, once at most: the client has gone, or its time is over.
@@ -70,6 +71,10 @@ class ServerCall {
   virtual void Finish(const absl::Status& status) = 0;
   // Sends one message, and ends the call with OK.
   virtual void Answer(Message message) = 0;
+
+  // Within OnMessage, for a Method that keeps requests: the memory for that message. The next
+  // messages of all clients may wait until it is released, on any thread, and by OnDone at last.
+  virtual std::shared_ptr<void> TakeMessageMemory() { return nullptr; }
 
   // ---- Until OnDone, by any thread ----
 

@@ -74,7 +74,7 @@ class ConsumeCall final : public CallEvents {
   }
 
   void OnMessage(std::string_view /*message*/) override {}
-  void OnNoMessage() override {}
+  void OnNoMessage(const absl::Status& /*why*/) override {}
   void OnWritten(bool /*ok*/) override {}
   void OnCancel() override { cancellation_->Cancel(); }
   void OnDone() override {

@@ -31,9 +31,9 @@ struct ConsumeWork {
 };
 
 // The stream has at most one write and one fetch under way. A fetch reads from the partition, may
-// wait for records, and builds responses on a reader thread. The next fetch runs while a response
-// is being written, so the stream holds the bytes of two fetches at most. While the client's window
-// is closed, nothing runs.
+// wait for records, and builds responses on a reader thread. Unless memory is short, the next fetch
+// runs while a response is being written, so the stream holds the bytes of two fetches at most.
+// While the client's window is closed, nothing runs.
 class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, CallEvents> {
  public:
   ConsumeStream(const ServiceContext& context, ServerCall& call)
@@ -55,7 +55,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
   }
 
   void OnMessage(std::string_view /*message*/) override {}
-  void OnNoMessage() override {}
+  void OnNoMessage(const absl::Status& /*why*/) override {}
 
   void OnWritten(bool ok) override {
     Advance([this, ok]() CAIRN_REQUIRES(mutex_) {
@@ -228,8 +228,17 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
       }
     }
     if (waited_ && !std::exchange(headers_sent_, true)) work.send_headers = writing_ = true;
-    if (ready_.empty() && !end_status_.has_value()) work.fetch = !std::exchange(fetching_, true);
+    if (ready_.empty() && !end_status_.has_value() && !fetching_ && (!writing_ || MayPrefetch())) {
+      fetching_ = true;
+      work.fetch = true;
+    }
     return work;
+  }
+
+  // A client that has paused would hold the memory, or wait for it, at the cost of those that read.
+  bool MayPrefetch() const {
+    const base::MemoryPool& memory = context_.node.response_memory();
+    return memory.used_bytes() < memory.limit_bytes() / 2;
   }
 
   void FinishEarly(ConsumeWork& work) CAIRN_REQUIRES(mutex_) {

@@ -27,7 +27,7 @@ class ProduceCall final : public CallEvents {
   }
 
   void OnMessage(std::string_view /*message*/) override {}
-  void OnNoMessage() override {}
+  void OnNoMessage(const absl::Status& /*why*/) override {}
   void OnWritten(bool /*ok*/) override {}
   void OnCancel() override {}  // what was begun is carried out
   void OnDone() override {

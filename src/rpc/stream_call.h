@@ -12,14 +12,17 @@ namespace cairn::rpc {
 template <typename Request, typename Response>
 class StreamCall : public CallEvents {
  public:
-  // Not `ok`: the client has ended its requests, or is gone.
+  // Not `ok`: the client has ended its requests, is gone, or has sent an unreadable one.
   virtual void OnReadDone(bool ok) = 0;
 
   void OnMessage(std::string_view message) final {
     malformed_ = ParseMessage(message, *request_);
     OnReadDone(malformed_.ok());
   }
-  void OnNoMessage() final { OnReadDone(false); }
+  void OnNoMessage(const absl::Status& why) final {
+    malformed_ = why;
+    OnReadDone(false);
+  }
 
  protected:
   explicit StreamCall(ServerCall& call) : call_(call) { call.TellTo(*this); }
@@ -31,6 +34,9 @@ class StreamCall : public CallEvents {
     call_.Read();
   }
   void StartWrite(const Response& response) { call_.Write(ToMessage(response)); }
+  // After OnReadDone(false): OK, or why the request was unreadable.
+  const absl::Status& read_error() const { return malformed_; }
+  std::shared_ptr<void> TakeMessageMemory() { return call_.TakeMessageMemory(); }
   void Finish(const absl::Status& status) {
     call_.Finish(status.ok() && !malformed_.ok() ? malformed_ : status);
   }

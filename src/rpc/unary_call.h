@@ -49,7 +49,7 @@ class UnaryCall : public CallEvents {
   }
 
   void OnMessage(std::string_view /*message*/) final {}
-  void OnNoMessage() final {}
+  void OnNoMessage(const absl::Status& /*why*/) final {}
   void OnWritten(bool /*ok*/) final {}
   void OnCancel() final {}  // what was begun is carried out
   void OnDone() final {

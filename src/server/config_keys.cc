@@ -405,6 +405,14 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
      "Maximum number of client connections per IP address; 0 for no limit",
      SetInteger<&C::max_connections_per_address, 0, 1 << 20>,
      ShowInteger<&C::max_connections_per_address>},
+    {"grpc_keepalive_time_ms", "MS", "Time after which the node pings a silent gRPC client",
+     SetInteger<&C::grpc_keepalive_time_ms, 1'000, 86'400'000>,
+     ShowInteger<&C::grpc_keepalive_time_ms>},
+    {"grpc_keepalive_timeout_ms", "MS",
+     "Time for which a gRPC client may neither answer a ping nor read from its connection, before "
+     "the node closes it",
+     SetInteger<&C::grpc_keepalive_timeout_ms, 1'000, 86'400'000>,
+     ShowInteger<&C::grpc_keepalive_timeout_ms>},
     {"metrics_max_partitions", "N",
      "Maximum number of partitions for which this node exports per-partition metrics; 0 disables "
      "them",

@@ -3,6 +3,7 @@
 
 #include "base/memory_pool.h"
 #include "cluster/node/node.h"
+#include "http2/request_memory.h"
 #include "server/memory_budget.h"
 #include "server/server_archive.h"
 #include "telemetry/samples.h"
@@ -13,7 +14,7 @@ namespace cairn::server {
 struct MemorySources {
   const MemoryBudget* budget;
   const base::MemoryPool* kafka_requests;
-  const base::MemoryPool* http2_requests;
+  const http2::RequestMemory* http2_requests;
   const base::MemoryPool* delayed_jobs;
 };
 

@@ -119,6 +119,7 @@ void AddMetricSources(telemetry::Registry& registry, const MetricSources& source
         monitoring::AddGossipMetrics(samples, sources.node->membership());
         monitoring::AddConnectionMetrics(samples, sources.port->counters(),
                                          sources.tls_refused->value());
+        sources.http2_closings->AddTo(samples);
         AddSecurityMetrics(samples, *sources.security, sources.audit);
         AddRestartMetric(samples, *sources.restart_check);
         AddTransactionMetrics(samples, *sources.transactions);

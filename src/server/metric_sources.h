@@ -8,6 +8,7 @@
 #include "groups/coordinators.h"
 #include "http/health_routes.h"
 #include "monitoring/exporter.h"
+#include "monitoring/http2_closings.h"
 #include "monitoring/kafka_log.h"
 #include "monitoring/logger.h"
 #include "monitoring/rpc_metrics.h"
@@ -37,6 +38,7 @@ struct MetricSources {
   const schemas::Registry* schemas;
   Port* port;
   telemetry::Counter* tls_refused;  // handshakes that failed
+  const monitoring::Http2Closings* http2_closings;
   SecurityFiles* security;
   RestartCheck* restart_check;
   const ServerLogins* logins;  // null: there are no passwords

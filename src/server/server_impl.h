@@ -30,6 +30,7 @@
 #include "http2/server.h"
 #include "kafka_rpc/kafka_server.h"
 #include "monitoring/exporter.h"
+#include "monitoring/http2_closings.h"
 #include "monitoring/kafka_log.h"
 #include "monitoring/metrics_endpoint.h"
 #include "monitoring/metrics_history.h"
@@ -132,8 +133,7 @@ class Server::Impl {
   // Shared with their shares.
   const std::shared_ptr<base::MemoryPool> kafka_requests_ =
       base::MemoryPool::New(memory_.kafka_requests);
-  const std::shared_ptr<base::MemoryPool> http2_requests_ =
-      base::MemoryPool::New(memory_.http2_requests);
+  const http2::RequestMemory http2_requests_{memory_.http2_requests};
   monitoring::Logger& logger_;
   const EndCallback on_end_;
   const Reread reread_;
@@ -146,6 +146,7 @@ class Server::Impl {
       std::make_shared<telemetry::DutyTable>(env::SystemClock());
   monitoring::TlsRefusals tls_refusals_{logger_, rpc_log_};
   monitoring::RefusalLog refusals_{logger_, monitoring::LogModule::kRpc, "a client was refused"};
+  monitoring::Http2Closings http2_closings_{logger_};
   const Descriptors descriptors_;
   SelfReport report_{{.executor = &scrapes_,
                       .registry = &registry_,

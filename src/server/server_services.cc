@@ -32,7 +32,7 @@ void Server::Impl::ListPools() {
                    pools.Add("http_workers", http_->long_polls()),
                    pools.Add("http_bodies", http_->bodies()),
                    pools.Add("kafka_requests", kafka_requests_),
-                   pools.Add("http2_requests", http2_requests_),
+                   pools.Add("http2_requests", http2_requests_.messages),
                    pools.Add("writes", node_->host().write_shares()),
                    pools.Add("queued_calls", services_->queued_calls()),
                    pools.Add("metadata_changes", node_->commands().pending_shares()),
@@ -97,8 +97,9 @@ void Server::Impl::StartHttp2(const security::CurrentTls* tls) {
             return http_->Ask(std::move(request), std::move(respond));
           },
       .max_message_bytes = rpc::kMaxRequestBytes,
-      .on_refused = [this](std::string_view peer,
-                           std::string_view why) { rpc_log_.OnConnectionRejected(peer, why); },
+      .keepalive = {.time_ns = config_.grpc_keepalive_time_ms * 1'000'000,
+                    .timeout_ns = config_.grpc_keepalive_timeout_ms * 1'000'000},
+      .on_closing = std::bind_front(&monitoring::Http2Closings::Tell, &http2_closings_),
       .on_request_refused = [this](std::string_view peer,
                                    std::string_view why) { refusals_.Tell(peer, why); },
       .on_unbelieved = TlsRefused(),
@@ -129,6 +130,7 @@ void Server::Impl::StartHttp2(const security::CurrentTls* tls) {
     };
   }
   options.on_tls_refused = TlsRefused();
+  options.on_lost = std::bind_front(&monitoring::RpcLog::OnConnectionRejected, &rpc_log_);
   http2_ = std::make_unique<http2::Server>(env::SystemClock(), std::move(application),
                                            std::move(options));
 }
@@ -254,6 +256,7 @@ MetricSources Server::Impl::Sources() {
           .schemas = &schemas_->registry(),
           .port = port_.get(),
           .tls_refused = &tls_refusals_.counter(),
+          .http2_closings = &http2_closings_,
           .security = security_.get(),
           .restart_check = restart_check_.get(),
           .logins = logins_.get(),
@@ -263,7 +266,7 @@ MetricSources Server::Impl::Sources() {
           .archive = archive_.get(),
           .memory = {.budget = &memory_,
                      .kafka_requests = kafka_requests_.get(),
-                     .http2_requests = http2_requests_.get(),
+                     .http2_requests = &http2_requests_,
                      .delayed_jobs = groups_->coordinators().options().schedule_memory.get()},
           .health = [this] { return Health(); }};
 }

@@ -115,6 +115,7 @@ enum class Metric : uint8_t {
   kConnections,
   kConnectionsAccepted,
   kConnectionsRefused,
+  kHttp2ConnectionsClosed,
   kCertificateExpiry,
   kExpiryWarning,
   kRevocationExpiry,

@@ -58,8 +58,8 @@ void Run(uint64_t seed, std::string_view bytes) {
             return [] {};
           },
       .max_message_bytes = kMemoryBytes,
-      .on_refused = [](std::string_view, std::string_view) {}};
-  Connections connections(executor, clock, application, base::MemoryPool::New(kMemoryBytes));
+      .keepalive = {.time_ns = 30 * kSecondNs, .timeout_ns = 30 * kSecondNs}};
+  Connections connections(executor, clock, application, RequestMemory(kMemoryBytes));
   auto listener = server_host->Listen("server:1").value();
   listener->Accept([&](absl::StatusOr<std::unique_ptr<env::Connection>> accepted) {
     connections.Serve(*std::move(accepted), nullptr, "", nullptr);

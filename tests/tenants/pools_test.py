@@ -209,7 +209,7 @@ class TeamTest(NodeTest):
         calls = b"".join(
             frame(1, 4, stream, block)
             + frame(0, 0, stream, struct.pack(">bi", 0, 1 << 20))
-            + frame(0, 0, stream, bytes(16_000)) * 5
+            + frame(0, 0, stream, bytes(16_000)) * 4
             for stream in range(1, 80, 2)
         )
         self.enterContext(socket.create_connection(("127.0.0.1", self.port))).sendall(

@@ -56,7 +56,7 @@ class ManualTimers final : public env::Executor {
 class Service final : public CallEvents {
  public:
   void OnMessage(std::string_view /*message*/) override {}
-  void OnNoMessage() override {}
+  void OnNoMessage(const absl::Status& /*why*/) override {}
   void OnWritten(bool /*ok*/) override {}
   void OnCancel() override {}
   void OnDone() override { done.set_value(); }

@@ -50,10 +50,11 @@ void GroupsService::AddTo(Methods& methods) {
       &GroupsService::ListGroupSettings);
   add("/cairn.v1.Groups/AlterGroupSettings", operations::kAlterGroupConfigs,
       &GroupsService::AlterGroupSettings);
-  methods.Add("/cairn.v1.Groups/Join", operations::kUseGroup,
-              {.many_requests = true, .start = [this](ServerCall& call, std::string_view) {
-                 StartJoinStream(context_, call);
-               }});
+  methods.Add(
+      "/cairn.v1.Groups/Join", operations::kUseGroup,
+      {.many_requests = true,
+       .needs_live_client = true,
+       .start = [this](ServerCall& call, std::string_view) { StartJoinStream(context_, call); }});
 }
 
 void GroupsService::CommitOffsets(UnaryCall* call, const v1::CommitOffsetsRequest* request,

@@ -45,7 +45,7 @@ class QueueCall final : public CallEvents {
   }
 
   void OnMessage(std::string_view /*message*/) override {}
-  void OnNoMessage() override {}
+  void OnNoMessage(const absl::Status& /*why*/) override {}
   void OnWritten(bool /*ok*/) override {}
   void OnCancel() override { agents_.StopFetching(names_.group, id_); }
   void OnDone() override {

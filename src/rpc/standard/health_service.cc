@@ -20,7 +20,7 @@ class CheckCall final : public CallEvents {
  public:
   explicit CheckCall(ServerCall& call) { call.TellTo(*this); }
   void OnMessage(std::string_view /*message*/) override {}
-  void OnNoMessage() override {}
+  void OnNoMessage(const absl::Status& /*why*/) override {}
   void OnWritten(bool /*ok*/) override {}
   void OnCancel() override {}
   void OnDone() override { delete this; }
@@ -59,7 +59,7 @@ class HealthService::Watch final : public CallEvents, public std::enable_shared_
   }
 
   void OnMessage(std::string_view /*message*/) override {}
-  void OnNoMessage() override {}
+  void OnNoMessage(const absl::Status& /*why*/) override {}
   void OnWritten(bool ok) override {
     if (!ok) OnCancel();
     Change([&]() CAIRN_REQUIRES(mutex_) { writing_ = false; });

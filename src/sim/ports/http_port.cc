@@ -15,8 +15,8 @@ constexpr std::array<std::string_view, 10> kMethods = {
     "/log.v1.Log/ConsumeStream", "/log.v1.Log/GetServers",    "/cairn.v1.Queues/Receive",
     "/cairn.v1.Queues/Create",   "/cairn.v1.Queues/Pause",    "/cairn.v1.Queues/Purge",
     "/cairn.v1.Queues/Redrive"};
-// The memory for incoming requests.
-constexpr size_t kMemoryBytes = 64 << 20;
+// The memory for incoming requests. It is so small that streams wait for windows.
+constexpr size_t kMemoryBytes = 1 << 20;
 
 }  // namespace
 
@@ -52,6 +52,7 @@ class HttpPort::Call final : public http2::ServerCall, public http2::CallEvents 
   void Answer(http2::Message message) override {
     if (!std::exchange(ended_, true)) call_.Answer(std::move(message));
   }
+  std::shared_ptr<void> TakeMessageMemory() override { return call_.TakeMessageMemory(); }
   std::string_view method() const override { return call_.method(); }
   std::string peer() const override { return call_.peer(); }
   std::shared_ptr<const http2::Caller> caller() const override { return call_.caller(); }
@@ -63,8 +64,8 @@ class HttpPort::Call final : public http2::ServerCall, public http2::CallEvents 
   void OnMessage(std::string_view message) override {
     if (on_) events_->OnMessage(message);
   }
-  void OnNoMessage() override {
-    if (on_) events_->OnNoMessage();
+  void OnNoMessage(const absl::Status& why) override {
+    if (on_) events_->OnNoMessage(why);
   }
   void OnWritten(bool ok) override {
     if (on_) events_->OnWritten(ok);
@@ -118,15 +119,15 @@ HttpPort::HttpPort(const Dependencies& dependencies)
                 respond({.status = 404});
                 return [] {};
               },
-          .on_refused = [](std::string_view /*peer*/, std::string_view /*why*/) {},
           .responses = &dependencies.node.response_memory()},
-      connections_(loop_, dependencies.clock, application_, base::MemoryPool::New(kMemoryBytes)) {
+      connections_(loop_, dependencies.clock, application_, http2::RequestMemory(kMemoryBytes)) {
   log_.AddTo(services_);
   rpc::AddQueueMethods(services_, context_);
   for (const std::string_view path : kMethods) {
     const http2::Method& method = services_.table().Find(path)->second;
     methods_.Add(path,
                  {.many_requests = method.many_requests,
+                  .keeps_requests = method.keeps_requests,
                   .start = [this, &method](http2::ServerCall& call, std::string_view request) {
                     method.start(*new Call(*this, call), request);
                   }});
