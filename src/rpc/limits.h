@@ -25,6 +25,9 @@ inline constexpr size_t kMaxResponseBytes = 16 << 20;
 // is not read.
 inline constexpr size_t kMaxInFlightRequests = 1024;
 inline constexpr size_t kMaxInFlightBytes = 64 << 20;
+// A stream whose requests the node rejects as overloaded pauses, and repeats them. After this long
+// without a success it fails, because a request may be too large to ever fit.
+inline constexpr int64_t kMaxOverloadPauseNs = 120'000'000'000;
 
 // Requests of one ProduceStream that are parts of the trace the stream was opened for. A stream may
 // last for days, and a trace is looked at whole.

@@ -9,21 +9,21 @@
 namespace cairn::rpc {
 
 void LogService::AddTo(Methods& methods) {
-  const auto add = [&](std::string_view path, const operations::Operation& operation,
-                       bool many_requests, auto start) {
+  const auto add = [&](std::string_view path, const operations::Operation& operation, auto start) {
     methods.Add(path, operation,
-                {.many_requests = many_requests,
-                 .start = [this, start](ServerCall& call, std::string_view request) {
-                   start(context_, call, request);
-                 }});
+                {.start = [this, start](ServerCall& call, std::string_view request) {
+                  start(context_, call, request);
+                }});
   };
-  add("/log.v1.Log/Produce", operations::kProduce, false, StartProduce);
-  add("/log.v1.Log/Consume", operations::kConsume, false, StartConsume);
-  add("/log.v1.Log/ConsumeStream", operations::kConsume, false, StartConsumeStream);
-  add("/log.v1.Log/ProduceStream", operations::kProduce, true,
-      [](const ServiceContext& context, ServerCall& call, std::string_view) {
-        StartProduceStream(context, call);
-      });
+  add("/log.v1.Log/Produce", operations::kProduce, StartProduce);
+  add("/log.v1.Log/Consume", operations::kConsume, StartConsume);
+  add("/log.v1.Log/ConsumeStream", operations::kConsume, StartConsumeStream);
+  methods.Add("/log.v1.Log/ProduceStream", operations::kProduce,
+              {.many_requests = true,
+               .keeps_requests = true,
+               .start = [this](ServerCall& call, std::string_view) {
+                 StartProduceStream(context_, call);
+               }});
   // Proglog's clients call this first, and Proglog's policies have no rule for it.
   AddUnary(methods, context_, "/log.v1.Log/GetServers", operations::kDiscover, this,
            &LogService::GetServers);

@@ -1,19 +1,26 @@
 #include "rpc/produce_stream.h"
 
 #include <atomic>
-#include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "api/status_codec.h"
+#include "base/bytes.h"
+#include "base/crc32c.h"
 #include "base/debug_check.h"
 #include "base/error_info.h"
+#include "base/outcome.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
 #include "base/trace_context.h"
 #include "broker/topic.h"
 #include "rpc/append_call.h"
 #include "rpc/limits.h"
 #include "rpc/produce_codec.h"
+#include "rpc/produce_queue.h"
 #include "rpc/stepped_stream.h"
 #include "rpc/stream_call.h"
 
@@ -27,17 +34,37 @@ using logapi::v1::ProduceResponse;
 struct ProduceWork {
   bool read = false;
   bool write = false;
+  std::vector<ProduceQueue::Append> appends;
+  std::optional<int64_t> pause_ns;
   std::optional<absl::Status> finish;
-  bool none() const { return !read && !write && !finish.has_value(); }
+  bool none() const { return !read && !write && appends.empty() && !pause_ns && !finish; }
 };
 
-// Three kinds of event drive the stream: a request was read, an append was answered (on a shard's
-// thread), a response was written.
+// The ID of a node's run is random, so its numbers differ from those of other nodes and runs.
+uint64_t NewChain(const ServiceContext& context) {
+  const auto* run = reinterpret_cast<const char*>(context.node.run().bytes().data());
+  return base::LoadLittleEndian<uint64_t>(run) + context.streams.NewNumber();
+}
+
+// When a call fails, grpc-js and other libraries drop the responses that the application has not
+// read, so it cannot count them.
+absl::Status WithAnsweredRequests(const absl::Status& status, uint64_t count) {
+  if (status.ok()) return status;
+  base::ErrorInfo info = base::GetErrorInfo(status).value_or(base::ErrorInfo());
+  info.metadata["answered_requests"] = base::StrCat(count);
+  return base::WithErrorInfo(status, info);
+}
+
+// Four kinds of event drive the stream: a request was read, an append was answered (on a shard's
+// thread), a pause has ended, a response was written. Its ProduceQueue makes the decisions.
 class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
                                                  StreamCall<ProduceRequest, ProduceResponse>> {
  public:
   ProduceStream(const ServiceContext& context, ServerCall& call)
-      : SteppedStream(context.streams, call), context_(context), report_(context, call) {}
+      : SteppedStream(context.streams, call),
+        context_(context),
+        report_(context, call),
+        queue_(NewChain(context)) {}
 
   void Start() {
     report_.Opened();
@@ -65,8 +92,10 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
     {
       base::MutexLock lock(mutex_);
       status = final_status_;
-      requests = next_sequence_;
-      responses = first_sequence_;
+      requests = queue_.next_sequence();
+      responses = queue_.first_sequence();
+      queue_.Clear();
+      for (const auto& [sequence, span] : spans_) EndRequest(*span, status);
     }
     report_.Done(status, requests, responses);
     Deregister();
@@ -81,14 +110,6 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
     uint32_t records = 0;
   };
 
-  // A request that was accepted and whose response is not being written yet.
-  struct Slot {
-    bool error_in_band = false;
-    size_t bytes = 0;
-    std::optional<absl::StatusOr<broker::ProduceResult>> answer;
-    std::unique_ptr<RequestSpan> span;  // null: not traced
-  };
-
   void StartReading() {
     Advance([this]() CAIRN_REQUIRES(mutex_) { may_read_ = true; });
   }
@@ -97,51 +118,46 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
   // handler owns request_, partition_ and the partition's name.
   void Accept() {
     std::unique_ptr<RequestSpan> span = context_.tracer == nullptr ? nullptr : BeginRequest();
-    auto input = ReadRequest(span.get());
-    Slot slot{.error_in_band = request_.errors_in_band()};
-    if (input.ok()) {
-      slot.bytes = input->batch.records.size();
-      if (span != nullptr) {
-        span->records = input->batch.record_count;
-        input->batch.trace = span->span.context;
-      }
-      slot.span = std::move(span);
-    } else {
-      if (span != nullptr) EndRequest(*span, input.status());
-      slot.answer = input.status();
-    }
-    uint64_t sequence = 0;
-    bool accepted = false;
+    using Errors = ProduceQueue::Errors;
+    const Errors errors = request_.errors_in_band() ? Errors::kInBand : Errors::kEndStream;
+    auto request = ReadRequest(span.get());
+
+    // A request usually starts here, so that the shard's thread does not have to check it.
+    std::optional<ProduceQueue::Append> append;
     {
       base::MutexLock lock(mutex_);
-      accepted = !draining_ && !finished_ && !failed_;  // otherwise it is never answered
-      if (accepted) {
-        CAIRN_DCHECK(reading_ && slots_.size() < kMaxInFlightRequests, "a full stream is not read");
-        sequence = next_sequence_++;
-        bytes_in_flight_ += slot.bytes;
-        if (!input.ok() && !slot.error_in_band) failed_ = true;
-        slots_.push_back(std::move(slot));
+      if (!draining_ && !finished_) {  // otherwise it is never answered
+        if (span != nullptr) spans_.emplace(queue_.next_sequence(), std::move(span));
+        queue_.Add(std::move(request), errors);
+        if (!appending_) append = queue_.TakeAppend();
+        if (append) appending_ = true;
       }
     }
-    if (accepted && input.ok()) {
-      CAIRN_DCHECK(partition_ != nullptr, "a caller without permission has no partition");
-      input->batch.sender = sender_;
-      partition_->Produce(std::move(input->batch), input->expected_offset,
-                          [self = shared_from_this(), partition = partition_,
-                           sequence](absl::StatusOr<broker::ProduceResult> result) {
-                            self->OnAnswer(*partition, sequence, std::move(result));
-                          });
-    }
-    Advance([this]() CAIRN_REQUIRES(mutex_) { reading_ = false; });
+    const bool appends = append.has_value();
+    if (appends) StartAppend(*append);
+
+    Advance([&]() CAIRN_REQUIRES(mutex_) {
+      if (appends) appending_ = false;
+      reading_ = false;
+    });
+  }
+
+  void StartAppend(ProduceQueue::Append& append) {
+    broker::Partition& partition = *append.partition;
+    partition.Produce(
+        std::move(append.input.batch), append.input.expected_offset,
+        [self = shared_from_this(), held = append.partition, sequence = append.sequence](
+            ProduceQueue::Result result) { self->OnAnswer(*held, sequence, std::move(result)); });
   }
 
   // Runs on the shard's thread. One commit answers many requests. Their follow-up work is started
   // once, so that their responses leave in one piece.
-  void OnAnswer(broker::Partition& partition, uint64_t sequence,
-                absl::StatusOr<broker::ProduceResult> result) {
+  void OnAnswer(broker::Partition& partition, uint64_t sequence, ProduceQueue::Result result) {
+    if (absl::IsNotFound(result.status())) partition_gone_.store(true, std::memory_order_release);
     {
       base::MutexLock lock(mutex_);
-      SetAnswer(sequence, std::move(result));
+      if (finished_) return;
+      queue_.Answer(sequence, std::move(result));
       if (std::exchange(advance_posted_, true)) return;
     }
     partition.PostBehindAnswers([self = shared_from_this()] { self->OnPosted(); });
@@ -182,11 +198,21 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
             context_.clock.MonotonicNs());
   }
 
-  absl::StatusOr<ProduceInput> ReadRequest(const RequestSpan* span) {
-    if (absl::Status found = FindPartition(span); !found.ok()) return found;
-    if (absl::Status may = AuthorizeAppend(context_.node, report_, AppendOf(request_)); !may.ok())
-      return may;
-    return ReadProduceRequest(request_, context_.clock.WallMs());
+  absl::StatusOr<ProduceQueue::Request> ReadRequest(RequestSpan* span) {
+    CAIRN_RETURN_IF_ERROR(FindPartition(span));
+    CAIRN_RETURN_IF_ERROR(AuthorizeAppend(context_.node, report_, AppendOf(request_)));
+    CAIRN_ASSIGN_OR_RETURN(ProduceInput input,
+                           ReadProduceRequest(request_, context_.clock.WallMs()));
+
+    input.batch.sender = sender_;
+    if (span != nullptr) {
+      span->records = input.batch.record_count;
+      input.batch.trace = span->span.context;
+    }
+    return ProduceQueue::Request{.partition = partition_,
+                                 .partition_key = partition_key_,
+                                 .input = std::move(input),
+                                 .memory = TakeMessageMemory()};
   }
 
   // The partition that request_ names. It is looked up again only when the name changes, the topic
@@ -212,24 +238,9 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
     partition_ = *std::move(found);
     topic_ = topic;
     partition_id_ = id;
+    partition_key_ = uint64_t{base::Crc32c(topic)} << 32 | static_cast<uint32_t>(id.value());
     report_.SetPartition(topic, id.value());
     return absl::OkStatus();
-  }
-
-  void SetAnswer(uint64_t sequence, absl::StatusOr<broker::ProduceResult> result)
-      CAIRN_REQUIRES(mutex_) {
-    CAIRN_DCHECK(sequence >= first_sequence_ && sequence < next_sequence_,
-                 "a request keeps its slot until it is answered");
-    Slot& slot = slots_[sequence - first_sequence_];
-    CAIRN_DCHECK(!slot.answer.has_value(), "a request has one answer");
-    bytes_in_flight_ -= slot.bytes;
-    slot.answer = std::move(result);
-    if (slot.span != nullptr) EndRequest(*slot.span, slot.answer->status());
-    if (slot.answer->ok()) return;
-    if (slot.answer->status().code() == absl::StatusCode::kNotFound) {
-      partition_gone_.store(true, std::memory_order_release);
-    }
-    if (!slot.error_in_band) failed_ = true;
   }
 
   void OnPosted() {
@@ -239,39 +250,65 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
   void Perform(ProduceWork& work) override {
     if (work.read) StartRead(&request_);
     if (work.write) StartWrite(response_);
-    if (work.finish.has_value()) Finish(*work.finish);
+    if (!work.appends.empty()) {
+      for (ProduceQueue::Append& append : work.appends) StartAppend(append);
+      base::MutexLock lock(mutex_);
+      appending_ = false;
+      advance_again_ = true;
+    }
+    if (work.pause_ns) {
+      context_.timers.PostAfter(*work.pause_ns, [weak = weak_from_this()] {
+        if (const auto self = weak.lock()) self->Resume();
+      });
+    }
+    if (work.finish) Finish(*work.finish);
+  }
+
+  void Resume() {
+    Advance([this]() CAIRN_REQUIRES(mutex_) { queue_.Resume(); });
   }
 
   ProduceWork NextWork() override CAIRN_REQUIRES(mutex_) {
     ProduceWork work;
     if (finished_) return work;
-    CAIRN_DCHECK(first_sequence_ + slots_.size() == next_sequence_,
-                 "responses are in request order");
     if (!writing_) {
       if (broken_) return FinishWith(absl::CancelledError("the client disconnected"));
-      if (slots_.empty() && draining_) {
-        return FinishWith(base::MakeError(absl::StatusCode::kUnavailable,
-                                          "the broker is shutting down",
-                                          base::reason::kShuttingDown));
-      }
-      if (slots_.empty() && reads_done_ && !reading_) return FinishWith(absl::OkStatus());
-      if (!slots_.empty() && slots_.front().answer.has_value()) {
-        const Slot& slot = slots_.front();
-        if (!slot.answer->ok() && !slot.error_in_band) return FinishWith(slot.answer->status());
-        FillResponse(slot);
-        slots_.pop_front();
-        ++first_sequence_;
-        writing_ = true;
-        work.write = true;
-      }
+      work.write = FillResponse();
+      writing_ = work.write;
     }
-    if (may_read_ && !reading_ && !reads_done_ && !draining_ && !failed_ && !broken_ &&
-        slots_.size() < kMaxInFlightRequests && bytes_in_flight_ < kMaxInFlightBytes &&
-        (slots_.empty() || !context_.IsCrowded())) {  // with slots, an answer brings us here again
+    if (!writing_) {
+      const std::optional<absl::Status> end = EndStatus();
+      if (end) return FinishWith(WithAnsweredRequests(*end, queue_.first_sequence()));
+    }
+    if (draining_ || broken_) return work;
+
+    work.pause_ns = queue_.TakePause();
+    if (!appending_) {
+      while (auto append = queue_.TakeAppend()) work.appends.push_back(*std::move(append));
+      appending_ = !work.appends.empty();
+    }
+
+    // With appends under way, an answer brings us here again.
+    const bool yields = queue_.has_appends_under_way() && context_.IsCrowded();
+    if (may_read_ && !reading_ && !reads_done_ && queue_.wants_request() && !yields) {
       reading_ = true;
       work.read = true;
     }
     return work;
+  }
+
+  // The status with which the stream ends now, if it does. Requires that no response is ready.
+  std::optional<absl::Status> EndStatus() const CAIRN_REQUIRES(mutex_) {
+    if (queue_.has_appends_under_way()) return std::nullopt;
+    if (absl::Status failure = queue_.failure(); !failure.ok()) return failure;
+    if (draining_) {
+      const absl::Status stopping =
+          base::MakeError(absl::StatusCode::kUnavailable, "the broker is shutting down",
+                          base::reason::kShuttingDown);
+      return queue_.MayHaveStored() ? base::WithUnknownOutcome(stopping) : stopping;
+    }
+    if (queue_.empty() && reads_done_ && !reading_) return read_error();
+    return std::nullopt;
   }
 
   ProduceWork FinishWith(absl::Status status) CAIRN_REQUIRES(mutex_) {
@@ -283,13 +320,21 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
     return work;
   }
 
-  void FillResponse(const Slot& slot) CAIRN_REQUIRES(mutex_) {
+  // Returns false if the first request has no response yet.
+  bool FillResponse() CAIRN_REQUIRES(mutex_) {
+    const uint64_t sequence = queue_.first_sequence();
+    const std::optional<ProduceQueue::Result> result = queue_.TakeResponse();
+    if (!result) return false;
+    if (const auto traced = spans_.extract(sequence))
+      EndRequest(*traced.mapped(), result->status());
+
     response_.Clear();
-    if (slot.answer->ok()) {
-      WriteProduceResponse(**slot.answer, response_);
+    if (result->ok()) {
+      WriteProduceResponse(**result, response_);
     } else {
-      api::ToErrorMessage(slot.answer->status(), *response_.mutable_error());
+      api::ToErrorMessage(result->status(), *response_.mutable_error());
     }
+    return true;
   }
 
   const ServiceContext& context_;
@@ -301,22 +346,20 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
   std::shared_ptr<broker::Partition> partition_;
   std::string topic_;
   PartitionId partition_id_;
+  uint64_t partition_key_ = 0;
   uint32_t traced_requests_ = 0;             // as parts of the stream's span
   uint64_t security_version_ = 0;            // the version at which the caller's right was checked
   std::atomic<bool> partition_gone_{false};  // set by an answer, taken by the next request
 
   ProduceResponse response_;  // of the one pending write
 
-  std::deque<Slot> slots_ CAIRN_GUARDED_BY(mutex_);
-  uint64_t first_sequence_ CAIRN_GUARDED_BY(mutex_) = 0;  // of slots_.front()
-  uint64_t next_sequence_ CAIRN_GUARDED_BY(mutex_) = 0;
-  size_t bytes_in_flight_ CAIRN_GUARDED_BY(mutex_) = 0;
+  ProduceQueue queue_ CAIRN_GUARDED_BY(mutex_);
+  std::map<uint64_t, std::unique_ptr<RequestSpan>> spans_ CAIRN_GUARDED_BY(mutex_);  // by sequence
+  bool appending_ CAIRN_GUARDED_BY(mutex_) = false;  // one thread at a time, to keep the order
   bool reading_ CAIRN_GUARDED_BY(mutex_) =
       false;  // a read is pending, or its request being accepted
   bool may_read_ CAIRN_GUARDED_BY(mutex_) = false;  // the node is ready to append
   bool reads_done_ CAIRN_GUARDED_BY(mutex_) = false;
-  bool failed_ CAIRN_GUARDED_BY(mutex_) =
-      false;  // an error that ends the stream waits among the slots
   bool advance_posted_ CAIRN_GUARDED_BY(mutex_) = false;
 };
 

@@ -133,6 +133,52 @@ TEST_F(ProduceStreamTest, EndsWithAnErrorAfterAllEarlierAnswers) {
   EXPECT_EQ(Reason(status), base::reason::kEmptyBatch);
 }
 
+TEST_F(ProduceStreamTest, NothingIsStoredAfterAFailedExpectedOffset) {
+  auto stream = Open();
+  for (int i = 0; i < 200; ++i) {
+    ProduceRequest request = Value("x");
+    if (i == 100) request.set_expected_offset(1);
+    stream->rpc->Write(request, grpc::WriteOptions().set_buffer_hint());
+  }
+  stream->rpc->WritesDone();
+  ProduceResponse response;
+  uint64_t answered = 0;
+  while (stream->rpc->Read(&response)) ++answered;
+  EXPECT_EQ(answered, 100u);
+  const absl::Status status = api::FromGrpcStatus(stream->rpc->Finish());
+  base::ErrorInfo info = base::GetErrorInfo(status).value_or(base::ErrorInfo());
+  EXPECT_EQ(info.reason, base::reason::kUnexpectedOffset);
+  EXPECT_EQ(info.metadata["answered_requests"], "100");
+
+  auto next = Open();
+  ASSERT_TRUE(next->rpc->Write(Value("x")) && next->rpc->Read(&response));
+  EXPECT_EQ(response.offset(), 100u);
+}
+
+// Together they exceed the node's budget, although each has only one request under way.
+TEST_F(SmallBudgetTest, ManyStreamsArePausedAndStoreEachRecordOnce) {
+  constexpr uint64_t kStreams = 20;
+  constexpr uint64_t kEach = 5;
+  const ProduceRequest request = Value(std::string(400'000, 'x'));
+  std::vector<std::future<grpc::Status>> writers;
+  for (uint64_t i = 0; i < kStreams; ++i) {
+    writers.push_back(std::async(std::launch::async, [&] {
+      auto stream = Open();
+      for (uint64_t sent = 0; sent < kEach; ++sent) stream->rpc->Write(request);
+      stream->rpc->WritesDone();
+      for (ProduceResponse response; stream->rpc->Read(&response);) {
+      }
+      return stream->rpc->Finish();
+    }));
+  }
+  for (auto& writer : writers) EXPECT_EQ(writer.get().error_message(), "");
+
+  auto next = Open();
+  ProduceResponse response;
+  ASSERT_TRUE(next->rpc->Write(Value("x")) && next->rpc->Read(&response));
+  EXPECT_EQ(response.offset(), kStreams * kEach);
+}
+
 TEST_F(ProduceStreamTest, KeepsTheOrderOverSeveralPartitions) {
   ASSERT_TRUE(CreateTopic("wide", 8).ok());
   auto stream = Open();

@@ -45,6 +45,12 @@ class StreamRegistry {
     numbers_.erase(number);
   }
 
+  // A number that no other caller gets.
+  uint64_t NewNumber() {
+    base::MutexLock lock(mutex_);
+    return ++last_;
+  }
+
   void DrainAll() {
     {
       base::MutexLock lock(mutex_);
