@@ -8,7 +8,7 @@ cairn_layer(sim
        checks/removal_check.cc checks/replication_check.cc checks/table_history.cc checks/why_check.cc checks/write_check.cc
        clients/backup_client.cc clients/consumer_member.cc clients/group_member.cc clients/http_caller.cc clients/kafka_batches.cc
        clients/kafka_client.cc clients/kafka_committer.cc clients/kafka_connection.cc clients/kafka_consumer.cc
-       clients/kafka_producer.cc clients/kafka_teller.cc clients/kafka_topic_watcher.cc clients/loss_writer.cc clients/paced_connection.cc clients/queue_workers.cc clients/queue_team.cc clients/stream_reader.cc
+       clients/kafka_producer.cc clients/kafka_teller.cc clients/kafka_topic_watcher.cc clients/loss_writer.cc clients/paced_connection.cc clients/queue_workers.cc clients/queue_team.cc clients/stream_reader.cc clients/stream_writer.cc
        operators/operators.cc operators/restored_topic.cc
        ports/http_port.cc ports/kafka_port.cc
        workloads/acl_workload.cc workloads/archive_workload.cc workloads/backup_workload.cc workloads/client_workloads.cc

@@ -133,13 +133,13 @@ void Client::Produce(const Access& access, const log::Batch& batch, std::optiona
       });
 }
 
-void Client::UseHttp() {
-  http_ = std::make_unique<HttpCaller>(world_, name_);
+void Client::UseHttp(int32_t window_bytes) {
+  http_ = std::make_unique<HttpCaller>(world_, name_, window_bytes);
   world_.callers.push_back(name_);
 }
 
-void Client::ProduceByHttp(const Access& access, const log::Batch& batch,
-                           std::optional<Offset> expected, ProduceDone done) {
+std::string ProduceRequestOf(const Access& access, const log::Batch& batch,
+                             std::optional<Offset> expected) {
   logapi::v1::ProduceRequest request;
   request.set_topic(access.topic);
   request.set_partition(access.number);
@@ -155,7 +155,11 @@ void Client::ProduceByHttp(const Access& access, const log::Batch& batch,
     producer.set_base_sequence(batch.base_sequence);
   }
   if (expected) request.set_expected_offset(expected->value());
+  return request.SerializeAsString();
+}
 
+void Client::ProduceByHttp(const Access& access, const log::Batch& batch,
+                           std::optional<Offset> expected, ProduceDone done) {
   struct Pending {
     ProduceDone done;
     absl::StatusOr<broker::ProduceResult> result = absl::UnavailableError("no answer came");
@@ -175,7 +179,7 @@ void Client::ProduceByHttp(const Access& access, const log::Batch& batch,
   http_->Start(
       cluster_.machine(access.machine).address(),
       {.path = "/log.v1.Log/Produce",
-       .request = request.SerializeAsString(),
+       .request = ProduceRequestOf(access, batch, expected),
        // Some calls time out in the middle of the work.
        .timeout_ms = world_.Chance(100) ? world_.Between(1, 50) : kTimeoutMs,
        .on_message =

@@ -48,7 +48,7 @@ class Client : public std::enable_shared_from_this<Client> {
   virtual void Act() = 0;
 
   // From now on it calls nodes over HTTP/2, from a host of its own, and not within the process.
-  void UseHttp();
+  void UseHttp(int32_t window_bytes = 1 << 20);
   // Before the network ends.
   virtual void LeaveNetwork() { http_.reset(); }
   // What the client must still achieve after the workload has stopped; empty: nothing.
@@ -101,6 +101,10 @@ class Client : public std::enable_shared_from_this<Client> {
   uint64_t next_key_ = 1;
 };
 
+// The gRPC request that appends `batch`, serialized.
+std::string ProduceRequestOf(const Access& access, const log::Batch& batch,
+                             std::optional<Offset> expected);
+
 // The kinds of clients.
 std::shared_ptr<Client> NewProducer(SimCluster& cluster, Workload& workload, std::string name,
                                     bool idempotent);
@@ -111,6 +115,8 @@ std::shared_ptr<Client> NewLinearizableReader(SimCluster& cluster, Workload& wor
 std::shared_ptr<Client> NewTailReader(SimCluster& cluster, Workload& workload, std::string name);
 // Follows partitions by ConsumeStream. After UseHttp.
 std::shared_ptr<Client> NewStreamReader(SimCluster& cluster, Workload& workload, std::string name);
+// Pipelines batches by ProduceStream, from a host of its own.
+std::shared_ptr<Client> NewStreamWriter(SimCluster& cluster, Workload& workload, std::string name);
 std::shared_ptr<Client> NewAdministrator(SimCluster& cluster, Workload& workload, std::string name);
 
 }  // namespace cairn::sim

@@ -113,6 +113,7 @@ void Workload::StartHttp() {
     client->UseHttp();
     Add(client);
   }
+  Add(NewStreamWriter(cluster_, *this, "http-stream-writer"));
 }
 
 void Workload::StartKafka() {

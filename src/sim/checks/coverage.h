@@ -21,6 +21,7 @@ inline constexpr auto kCheckNames = std::to_array<std::string_view>({
     "positioned-append",
     "deleted-records",
     "stream-order",
+    "stream-rejection",
     "kafka-produce-order",
     "kafka-fetch-order",
     "kafka-offset",

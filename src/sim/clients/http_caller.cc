@@ -3,14 +3,19 @@
 #include <cstdlib>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
+#include "api/status_codec.h"
 #include "http2/grpc_wire.h"
 #include "sim/clients/paced_connection.h"
 
 namespace cairn::sim {
 
-HttpCaller::HttpCaller(World& world, const std::string& host)
-    : world_(world), host_(host), network_(world.network.AddHost(host, world.fabric)) {}
+HttpCaller::HttpCaller(World& world, const std::string& host, int32_t window_bytes)
+    : world_(world),
+      host_(host),
+      window_bytes_(window_bytes),
+      network_(world.network.AddHost(host, world.fabric)) {}
 
 void HttpCaller::Start(const std::string& address, Call call) {
   GiveUp();
@@ -25,7 +30,7 @@ void HttpCaller::Start(const std::string& address, Call call) {
     if (!connection.ok()) return End(connection.status());
     client_ = std::make_unique<http2::TestClient>(
         WithPace(world_, host_, *std::move(connection)),
-        http2::TestClient::Options{.on_change = [this] { Poll(); }});
+        http2::TestClient::Options{.window_bytes = window_bytes_, .on_change = [this] { Poll(); }});
     Send();
   });
 }
@@ -39,8 +44,21 @@ void HttpCaller::GiveUp() {
 }
 
 void HttpCaller::Send() {
-  stream_ = client_->Call(call_->path, call_->request, true,
+  stream_ = client_->Call(call_->path, call_->request, !call_->further_requests,
                           {{"grpc-timeout", base::StrCat(call_->timeout_ms, "m")}});
+  if (call_->is_paused) client_->Pause(stream_);
+  if (!call_->further_requests) return;
+  for (const std::string& request : *call_->further_requests) {
+    client_->SendMore(stream_, http2::MessagePrefix(request.size()) + request, false);
+  }
+}
+
+void HttpCaller::HalfClose() {
+  if (stream_ != 0 && client_->is_open()) client_->SendMore(stream_, "", true);
+}
+
+void HttpCaller::Resume() {
+  if (stream_ != 0 && client_->is_open()) client_->Resume(stream_);
 }
 
 void HttpCaller::Poll() {
@@ -56,8 +74,12 @@ void HttpCaller::Poll() {
   if (!absl::SimpleAtoi(answer.status(), &code))
     return End(absl::UnavailableError("the call ended without a status"));
   const auto message = answer.headers.find("grpc-message");
-  End(absl::Status(static_cast<absl::StatusCode>(code),
-                   message == answer.headers.end() ? "" : message->second));
+  const auto details = answer.headers.find("grpc-status-details-bin");
+  api::EncodedStatus encoded{code, message == answer.headers.end() ? "" : message->second, ""};
+  if (details != answer.headers.end() && !absl::Base64Unescape(details->second, &encoded.details)) {
+    world_.Find(base::StrCat(host_, " was sent status details that are not base64"));
+  }
+  End(api::DecodeStatus(encoded));
 }
 
 bool HttpCaller::TakeMessage(std::string& body) {

@@ -6,8 +6,10 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -25,15 +27,22 @@ class HttpCaller {
     absl::AnyInvocable<void(std::string_view message)> on_message;
     // Once, unless the call is given up. UNAVAILABLE when the connection broke.
     absl::AnyInvocable<void(absl::Status)> on_end;
+    // For a stream of requests: those after the first. The call then stays open until HalfClose.
+    std::optional<std::vector<std::string>> further_requests = std::nullopt;
+    bool is_paused = false;  // it takes no responses beyond its window until Resume
   };
 
-  // `host` is its name on the network of `world`, which outlives it.
-  HttpCaller(World& world, const std::string& host);
+  // `host` is its name on the network of `world`, which outlives it. `window_bytes` is that of
+  // each stream of responses.
+  HttpCaller(World& world, const std::string& host, int32_t window_bytes = 1 << 20);
 
   // Calls the node at `address`. One call at a time: the one before is given up.
   void Start(const std::string& address, Call call);
   // Nobody waits for the call any more. Its callbacks may do this, too.
   void GiveUp();
+  // These do nothing unless the call was sent, and has not ended.
+  void HalfClose();
+  void Resume();
 
  private:
   void Send();
@@ -44,6 +53,7 @@ class HttpCaller {
 
   World& world_;
   const std::string host_;
+  const int32_t window_bytes_;
   const std::unique_ptr<env::Network> network_;
   std::string address_;  // whom the connection is with
   std::unique_ptr<http2::TestClient> client_;
