@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -27,34 +28,38 @@ class OutputQueue {
 
   size_t size_bytes() const { return size_bytes_; }
 
-  // Moves the next `size_bytes` to `to`; there are so many.
+  // Moves the next `size_bytes` to `to`; there are so many. What was taken is released, although
+  // the queue of a slow client never becomes empty.
   void Take(size_t size_bytes, env::SliceBuffer& to) {
     size_bytes_ -= size_bytes;
-    while (size_bytes > 0 && next_ < slices_.size()) {
-      env::Slice& slice = slices_[next_];
+    size_t sent_slices = 0;
+    while (size_bytes > 0 && sent_slices < slices_.size()) {
+      env::Slice& slice = slices_[sent_slices];
       const size_t part = std::min(size_bytes, slice.size() - taken_);
       to.Append(slice.Part(taken_, part));
       taken_ += part;
       size_bytes -= part;
-      if (taken_ < slice.size()) return;
+      if (taken_ < slice.size()) break;
       taken_ = 0;
-      if (++next_ == slices_.size()) {
-        slices_.clear();
-        next_ = 0;
-      }
+      ++sent_slices;
     }
+    slices_.erase(slices_.begin(), slices_.begin() + static_cast<std::ptrdiff_t>(sent_slices));
     if (size_bytes == 0) return;
+
     to.Append(std::string_view(tail_).substr(taken_, size_bytes));
     taken_ += size_bytes;
-    if (taken_ == tail_.size()) {
-      tail_.clear();
-      taken_ = 0;
-    }
+    if (taken_ >= tail_.size() / 2) tail_.erase(0, std::exchange(taken_, 0));
+    if (tail_.empty() && tail_.capacity() > kIdleBytes) std::string().swap(tail_);
   }
 
+  // The memory that it owns itself, beside the buffers of its slices.
+  size_t capacity_bytes() const { return tail_.capacity(); }
+
  private:
+  // What an empty queue may keep for its next bytes.
+  static constexpr size_t kIdleBytes = 4 << 10;
+
   std::vector<env::Slice> slices_;
-  size_t next_ = 0;   // of slices_
   std::string tail_;  // behind them
   size_t taken_ = 0;  // of what comes next
   size_t size_bytes_ = 0;

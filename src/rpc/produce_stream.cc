@@ -121,6 +121,7 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
     using Errors = ProduceQueue::Errors;
     const Errors errors = request_.errors_in_band() ? Errors::kInBand : Errors::kEndStream;
     auto request = ReadRequest(span.get());
+    ReleaseRequest();
 
     // A request usually starts here, so that the shard's thread does not have to check it.
     std::optional<ProduceQueue::Append> append;

@@ -16,6 +16,7 @@ class StreamCall : public CallEvents {
   virtual void OnReadDone(bool ok) = 0;
 
   void OnMessage(std::string_view message) final {
+    message_bytes_ = message.size();
     malformed_ = ParseMessage(message, *request_);
     OnReadDone(malformed_.ok());
   }
@@ -31,11 +32,19 @@ class StreamCall : public CallEvents {
   // `request` is filled before OnReadDone.
   void StartRead(Request* request) {
     request_ = request;
+    ReleaseRequest();
     call_.Read();
   }
   void StartWrite(const Response& response) { call_.Write(ToMessage(response)); }
   // After OnReadDone(false): OK, or why the request was unreadable.
   const absl::Status& read_error() const { return malformed_; }
+  // Call it when the last request is no longer needed. A message keeps its memory for the next one,
+  // which an idle stream would hold outside the pools.
+  void ReleaseRequest() {
+    constexpr size_t kReusedBytes = 1 << 10;
+    if (message_bytes_ > kReusedBytes) Request().Swap(request_);
+    message_bytes_ = 0;
+  }
   std::shared_ptr<void> TakeMessageMemory() { return call_.TakeMessageMemory(); }
   void Finish(const absl::Status& status) {
     call_.Finish(status.ok() && !malformed_.ok() ? malformed_ : status);
@@ -44,7 +53,8 @@ class StreamCall : public CallEvents {
  private:
   ServerCall& call_;
   Request* request_ = nullptr;
-  absl::Status malformed_;  // the error of the last request that was read
+  size_t message_bytes_ = 0;  // of the last request
+  absl::Status malformed_;    // the error of the last request that was read
 };
 
 }  // namespace cairn::rpc
