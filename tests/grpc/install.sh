@@ -18,7 +18,7 @@ build_go() {
   PATH=$1/bin:$PATH protoc -I "$API" log/v1/log.proto --go_out=. "--go_opt=$options" \
     --go-grpc_out=. "--go-grpc_opt=$options" --connect-go_out=. "--connect-go_opt=$options"
   case $2 in
-    grpc-go) go build -o bin/ ./grpc ;;
+    grpc-go) go build -o bin/ ./grpc ./ledger ./file ;;
     connect-go) go build -o bin/ ./connect ;;
     grpcurl) go build -o bin/ github.com/fullstorydev/grpcurl/cmd/grpcurl ;;
   esac
