@@ -339,6 +339,12 @@ int64_t Connection::WindowOf(const Stream& stream) const {
          nghttp2_session_get_stream_effective_recv_data_length(session_, stream.id_);
 }
 
+size_t Connection::SendRoomOf(const Stream& stream) const {
+  const int32_t window = nghttp2_session_get_stream_remote_window_size(session_, stream.id_);
+  const auto window_bytes = static_cast<size_t>(std::max(window, 0));
+  return window_bytes - std::min(window_bytes, stream.output_.size_bytes());
+}
+
 void Connection::OpenWindow(const Stream& stream, int64_t size_bytes) {
   if (size_bytes <= 0) return;
   const int error = nghttp2_submit_window_update(session_, NGHTTP2_FLAG_NONE, stream.id_,
@@ -353,10 +359,9 @@ base::PoolUser Connection::UserOf(const Stream& stream) const {
                             client()->address);
 }
 
-base::MemoryPool::Share Connection::TakeMemory(Stream& stream, size_t size_bytes,
-                                               base::ClientSpeed speed) {
-  auto granted = [weak = weak_from_this(), id = stream.id_,
-                  &loop = context_.loop](base::MemoryPool::Share share) mutable {
+base::MemoryPool::Granted Connection::GrantTo(const Stream& stream) {
+  return [weak = weak_from_this(), id = stream.id_,
+          &loop = context_.loop](base::MemoryPool::Share share) mutable {
     loop.Post([weak = std::move(weak), id, share = std::move(share)]() mutable {
       const auto self = weak.lock();
       if (self == nullptr || self->socket_ == nullptr) return;
@@ -367,9 +372,22 @@ base::MemoryPool::Share Connection::TakeMemory(Stream& stream, size_t size_bytes
       }
     });
   };
+}
+
+base::MemoryPool::Share Connection::TakeUploadMemory(const Stream& stream, size_t size_bytes,
+                                                     base::ClientSpeed speed) {
+  base::MemoryPool& pool = *context_.memory.messages;
   return speed == base::ClientSpeed::kSlow
-             ? context_.memory.messages->TakeForSlow(size_bytes, std::move(granted), UserOf(stream))
-             : context_.memory.messages->Take(size_bytes, std::move(granted), UserOf(stream));
+             ? pool.TakeForSlow(size_bytes, GrantTo(stream), UserOf(stream))
+             : pool.Take(size_bytes, GrantTo(stream), UserOf(stream));
+}
+
+base::MemoryPool::Share Connection::TakeKeptMemory(const Stream& stream, size_t size_bytes) {
+  base::MemoryPool& pool = *context_.memory.messages;
+  const base::PoolUser user = UserOf(stream);
+  base::MemoryPool::Share share = pool.TryTake(size_bytes, user);
+  if (!share.empty()) return share;
+  return pool.reserve().Take(size_bytes, GrantTo(stream), user);
 }
 
 void Connection::SetDeadline(Stream& stream, int64_t at_ns) {

@@ -117,6 +117,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void Respond(Stream& stream, const Headers& headers, bool body);
   // How much more the client may send on the stream.
   int64_t WindowOf(const Stream& stream) const;
+  // How much more the client accepts on the stream, beyond its unsent output.
+  size_t SendRoomOf(const Stream& stream) const;
   // Lets it send that much more. Does nothing unless `size_bytes` is positive.
   void OpenWindow(const Stream& stream, int64_t size_bytes);
   // One of its streams was refused at a limit.
@@ -126,8 +128,13 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void SetDeadline(Stream& stream, int64_t at_ns);
   const RequestMemory& memory() const { return context_.memory; }
   base::PoolUser UserOf(const Stream& stream) const;
-  // From the pool of messages: the share, or an empty one, and RequestBuffer::Grant later.
-  base::MemoryPool::Share TakeMemory(Stream& stream, size_t size_bytes, base::ClientSpeed speed);
+  // For an incomplete message and for a complete one: the share, or an empty one, and
+  // RequestBuffer::Grant later.
+  base::MemoryPool::Share TakeUploadMemory(const Stream& stream, size_t size_bytes,
+                                           base::ClientSpeed speed);
+  base::MemoryPool::Share TakeKeptMemory(const Stream& stream, size_t size_bytes);
+  // False while the client has left a ping unanswered for kUnresponsiveNs.
+  bool is_responsive() const;
   // Bytes have arrived for a message that holds such memory, or will need it.
   void NoteUpload(size_t size_bytes) { uploaded_bytes_ += size_bytes; }
   // Whether such a message must give way, after `idle_checks` looks without progress.
@@ -143,6 +150,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void OnRead(const absl::StatusOr<size_t>& read);
   void Begin(int32_t id, bool ends);
   void ForgetStream(Stream& stream);
+  base::MemoryPool::Granted GrantTo(const Stream& stream);
   void CountPing();
   void CountReset(const Stream& stream);
   void LookAtDeadlines();

@@ -85,9 +85,16 @@ void Connection::Poll(int64_t now) {
 }
 
 void Connection::NoteSignOfLife(int64_t now) {
+  const bool has_returned = !is_responsive();
   read_ns_ = now;
   unanswered_ns_.reset();
+  if (!has_returned) return;
+
+  // Its messages may have lost their turns.
+  for (Stream* stream : streams_) stream->input_.Refill();
 }
+
+bool Connection::is_responsive() const { return unanswered_ns_.value_or(0) < kUnresponsiveNs; }
 
 // The wait is counted in checks, so that a stall of this process is not taken for the client's.
 void Connection::CheckKeepalive(int64_t now) {
@@ -99,10 +106,11 @@ void Connection::CheckKeepalive(int64_t now) {
   }
 
   const int64_t silent_ns = now - read_ns_;
-  const bool is_due =
-      silent_ns >= context_.keepalive.time_ns ||
-      (silent_ns >= kLiveClientPingNs && std::ranges::any_of(streams_, &Stream::needs_live_client));
-  if (!is_due) return;
+  const auto needs_ping = [silent_ns](const Stream* stream) {
+    return (silent_ns >= kLiveClientPingNs && stream->needs_live_client()) ||
+           (silent_ns >= kLookNs && stream->input_.awaits_upload_memory());
+  };
+  if (silent_ns < context_.keepalive.time_ns && std::ranges::none_of(streams_, needs_ping)) return;
   unanswered_ns_ = 0;
   nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, nullptr);
 }

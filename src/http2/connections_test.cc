@@ -52,7 +52,7 @@ TEST_F(ConnectionsTest, AMessageOfManyFramesArrivesWhole) {
   EXPECT_EQ(client->answer(call).messages(), std::vector<std::string>{large});
 }
 
-// Under 4 MiB are there for all: two of them have to come one after the other.
+// 4 MiB are there for all: two of them have to come one after the other.
 TEST_F(ConnectionsTest, LongMessagesWaitForMemory) {
   const std::string large(3 << 20, 'L');
   std::vector<std::unique_ptr<TestClient>> clients;

@@ -71,9 +71,7 @@ class ConnectionsTest : public testing::Test {
 
   void Run(int64_t duration_ns = kSecond) { executor_.RunFor(duration_ns); }
 
-  size_t used_bytes() const {
-    return memory_.windows->used_bytes() + memory_.messages->used_bytes();
-  }
+  size_t used_bytes() const { return memory_.used_bytes(); }
 
   env::SimClock clock_;
   env::SimExecutor executor_{clock_};
@@ -103,7 +101,7 @@ class ConnectionsTest : public testing::Test {
             refused_ = why;
           },
       .responses = services_.responses.get()};
-  const RequestMemory memory_{5 << 20};
+  const RequestMemory memory_{6 << 20};
   Connections connections_{executor_, clock_, application_, memory_};
   std::unique_ptr<env::Listener> listener_;
 };

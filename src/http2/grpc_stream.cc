@@ -24,7 +24,8 @@ GrpcStream::GrpcStream(const GrpcContext& context, Connection& connection, int32
       client_(connection.client()),
       method_(context.methods.Find(head.path)),
       encoding_(ParseEncoding(head.encoding)),
-      headers_(head.others) {
+      headers_(head.others),
+      send_room_bytes_(connection.SendRoomOf(*this)) {
   Open(head);
 }
 
@@ -305,6 +306,7 @@ void GrpcStream::Apply(Operation operation) {
 }
 
 void GrpcStream::OnRoom() {
+  send_room_bytes_.store(connection()->SendRoomOf(*this), std::memory_order_relaxed);
   if (service_) service_->CompleteWrite(true);
 }
 

@@ -83,6 +83,9 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   }
   std::optional<std::string_view> header(std::string_view name) const override;
   int64_t timeout_ns() const override { return timeout_ns_; }
+  size_t send_room_bytes() const override {
+    return send_room_bytes_.load(std::memory_order_relaxed);
+  }
 
   // ---- OperationTarget ----
   void Apply(Operation operation) override;
@@ -133,6 +136,7 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   const std::shared_ptr<Link>& link();
   std::shared_ptr<Link> link_;  // shared with the password check and with timers
   int64_t timeout_ns_ = 0;
+  std::atomic<size_t> send_room_bytes_;
 
   bool starting_ = false;  // the one request of the call is awaited
   absl::Status input_error_;

@@ -13,7 +13,7 @@ inline constexpr uint32_t kMaxStreams = 1024;
 inline constexpr size_t kMaxAbandonedCalls = 4096;
 // The window with which a stream begins is as large as lets the pool of windows cover this many.
 // The lower bound admits most requests in one round trip; the upper one is HTTP/2's default.
-inline constexpr size_t kCoveredInitialWindows = 2048;
+inline constexpr size_t kCoveredInitialWindows = kMaxStreams;
 inline constexpr size_t kMinInitialWindowBytes = 4 << 10;
 inline constexpr size_t kMaxInitialWindowBytes = 65'535;
 // The largest window of a stream, beside a long message: enough for 1 GB/s at a millisecond's
@@ -29,7 +29,8 @@ inline constexpr size_t kMaxHeaderBytes = 16 << 10;
 inline constexpr size_t kMaxBodyBytes = 2 << 20;
 // What a client goes on sending behind a refusal is dropped up to here; then its stream is cut off.
 inline constexpr size_t kMaxDroppedBytes = 16 << 20;
-// A window grows to hold a message of up to this size. A longer one waits for memory of its own.
+// A message that no window can hold waits for memory of its own. Its window first grows to this
+// size, to show the client's speed.
 inline constexpr size_t kShortMessageBytes = 64 << 10;
 // What a service needs for a request that it keeps, beside the request's bytes.
 inline constexpr size_t kKeptMessageOverheadBytes = 512;
@@ -52,6 +53,9 @@ inline constexpr int64_t kLookNs = 1'000'000'000;
 // the first time until a ping, and the second for its answer.
 inline constexpr int64_t kLiveClientPingNs = 10'000'000'000;
 inline constexpr int64_t kLiveClientTimeoutNs = 30'000'000'000;
+// A client whose message waits for memory is pinged at each look. It loses its turn if it has not
+// answered for this long, or the streams of a frozen client would each hold the memory in vain.
+inline constexpr int64_t kUnresponsiveNs = 2'000'000'000;
 // A connection without any call gives its descriptor back after this.
 inline constexpr int64_t kMaxIdleNs = 15LL * 60 * 1'000'000'000;
 // The client's settings must come within this.

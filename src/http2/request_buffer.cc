@@ -27,7 +27,7 @@ int64_t Signed(size_t bytes) { return static_cast<int64_t>(bytes); }
 
 void RequestBuffer::AllowReadAhead() {
   reads_ahead_ = true;
-  refilled_ns_ = stream_.connection()->now_ns();
+  measured_ns_ = stream_.connection()->now_ns();
 }
 
 void RequestBuffer::Append(std::string_view received) {
@@ -67,8 +67,8 @@ std::shared_ptr<base::MemoryPool::Share> RequestBuffer::Keep(size_t size_bytes) 
       kept_room_bytes_ -= size_bytes;
       return shared;
     }
-    message_share_ = stream_.connection()->TakeMemory(
-        stream_, std::max(size_bytes, kKeptShareBytes), base::ClientSpeed::kFast);
+    message_share_ =
+        stream_.connection()->TakeKeptMemory(stream_, std::max(size_bytes, kKeptShareBytes));
     awaits_memory_ = message_share_.empty();
     if (awaits_memory_) return nullptr;
   }
@@ -85,6 +85,8 @@ void RequestBuffer::Drop(size_t size_bytes) {
   CAIRN_DCHECK(size_bytes <= bytes().size(), "only a complete message is dropped");
   CAIRN_DCHECK(!awaits_memory_, "a message that waits for memory is not taken");
   dropped_bytes_ += size_bytes;
+  measured_bytes_ += size_bytes;
+  last_message_bytes_ = size_bytes;
   awaited_bytes_ = 0;
   message_bytes_ = 0;
   if (bytes().empty()) {
@@ -133,7 +135,8 @@ bool RequestBuffer::HasStalled() {
 
 void RequestBuffer::Grant(base::MemoryPool::Share share) {
   awaits_memory_ = false;
-  if (discards_) return;
+  const bool has_lost_turn = awaited_bytes_ > 0 && !stream_.connection()->is_responsive();
+  if (discards_ || has_lost_turn) return;
   message_share_ = std::move(share);
   if (awaited_bytes_ == 0) return;  // Keep has asked for it
 
@@ -160,13 +163,12 @@ void RequestBuffer::Refill() {
   const bool is_half_used = Signed(capacity_bytes()) - promised >= Signed(window_bytes_ / 2);
   if (!lacks_room && !is_half_used) return;
 
-  size_t wanted = reads_ahead_ && is_half_used ? WindowForThroughput() : window_bytes_;
-  if (message_bytes_ == 0) wanted = std::max(wanted, std::min(awaited_bytes_, kShortMessageBytes));
-  ResizeWindow(wanted, promised);
+  ResizeWindow(promised);
 
   // The first bytes of a long message show the client's speed.
   const bool has_begun = bytes().size() >= std::min(window_bytes_, kShortMessageBytes) / 2;
-  if (lacks_room && awaited_bytes_ > capacity_bytes() && has_begun) RequestMessageMemory();
+  const bool needs_memory = lacks_room && awaited_bytes_ > capacity_bytes();
+  if (needs_memory && has_begun && connection->is_responsive()) RequestMessageMemory();
   if (awaits_memory_) return;
 
   Charge();
@@ -174,22 +176,36 @@ void RequestBuffer::Refill() {
 }
 
 size_t RequestBuffer::WindowForThroughput() {
-  const int64_t now_ns = stream_.connection()->now_ns();
-  const int64_t elapsed_ns = now_ns - std::exchange(refilled_ns_, now_ns);
-  if (elapsed_ns < kGrowWithinNs) return std::min(window_bytes_ * kGrowthFactor, kMaxWindowBytes);
-  return elapsed_ns > kShrinkAfterNs ? window_bytes_ / 2 : window_bytes_;
+  size_t wanted = window_bytes_;
+  if (measured_bytes_ >= window_bytes_ / 2) {
+    const int64_t now_ns = stream_.connection()->now_ns();
+    const int64_t elapsed_ns = now_ns - std::exchange(measured_ns_, now_ns);
+    measured_bytes_ = 0;
+    if (elapsed_ns < kGrowWithinNs) wanted *= kGrowthFactor;
+    if (elapsed_ns > kShrinkAfterNs) wanted /= 2;
+  }
+
+  // At least half of a window is always open, so the next such message needs no round trip.
+  return std::max(wanted, 2 * std::max(last_message_bytes_, awaited_bytes_));
 }
 
-void RequestBuffer::ResizeWindow(size_t wanted_bytes, int64_t promised_bytes) {
+void RequestBuffer::ResizeWindow(int64_t promised_bytes) {
   const base::MemoryPool& pool = *stream_.connection()->memory().windows;
   const size_t held_by_others = pool.used_bytes() - window_share_.size_bytes();
   const size_t free_bytes = pool.limit_bytes() - std::min(held_by_others, pool.limit_bytes());
+  const size_t most_bytes = std::min(free_bytes / kFreeDivisor, kMaxWindowBytes);
+
+  size_t wanted_bytes = reads_ahead_ ? WindowForThroughput() : window_bytes_;
+  if (message_bytes_ == 0) {
+    const size_t for_message = awaited_bytes_ <= most_bytes ? awaited_bytes_ : kShortMessageBytes;
+    wanted_bytes = std::max(wanted_bytes, for_message);
+  }
 
   // What was promised cannot be taken back.
   const int64_t in_window =
       std::clamp<int64_t>(promised_bytes - Signed(message_bytes_), 0, Signed(window_bytes_));
-  window_bytes_ = std::max({std::min(wanted_bytes, free_bytes / kFreeDivisor),
-                            initial_window_bytes_, static_cast<size_t>(in_window)});
+  window_bytes_ = std::max(
+      {std::min(wanted_bytes, most_bytes), initial_window_bytes_, static_cast<size_t>(in_window)});
 }
 
 // A message takes all its memory at once. Charged byte by byte, incomplete messages could fill the
@@ -198,7 +214,7 @@ void RequestBuffer::RequestMessageMemory() {
   Connection& connection = *stream_.connection();
   const base::ClientSpeed speed =
       base::SpeedOf(bytes().size(), connection.now_ns() - awaited_since_ns_);
-  message_share_ = connection.TakeMemory(stream_, awaited_bytes_, speed);
+  message_share_ = connection.TakeUploadMemory(stream_, awaited_bytes_, speed);
   awaits_memory_ = message_share_.empty();
   if (!awaits_memory_) UseMessageMemory();
 }

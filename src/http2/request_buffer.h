@@ -53,6 +53,7 @@ class RequestBuffer {
   bool HasStalled();
 
   // ---- For the connection ----
+  bool awaits_upload_memory() const { return awaits_memory_ && awaited_bytes_ > 0; }
   void Grant(base::MemoryPool::Share share);
   // Opens the window as far as the memory covers it.
   void Refill();
@@ -62,7 +63,7 @@ class RequestBuffer {
   // The buffered bytes and the open window. A window is negative after the client's first
   // settings have reduced it.
   int64_t PromisedBytes() const;
-  void ResizeWindow(size_t wanted_bytes, int64_t promised_bytes);
+  void ResizeWindow(int64_t promised_bytes);
   size_t WindowForThroughput();
   void RequestMessageMemory();
   void UseMessageMemory();
@@ -79,7 +80,9 @@ class RequestBuffer {
   size_t window_bytes_;
   base::MemoryPool::Share window_share_;
   bool reads_ahead_ = false;
-  int64_t refilled_ns_ = 0;
+  int64_t measured_ns_ = 0;    // when the throughput was last judged
+  size_t measured_bytes_ = 0;  // dropped since then
+  size_t last_message_bytes_ = 0;
 
   size_t awaited_bytes_ = 0;  // the size of the incomplete first message; 0: nobody waits for it
   int64_t awaited_since_ns_ = 0;

@@ -32,9 +32,7 @@ class RequestBufferTest : public ConnectionsTest {
     return peak_bytes;
   }
 
-  size_t limit_bytes() const {
-    return memory_.windows->limit_bytes() + memory_.messages->limit_bytes();
-  }
+  size_t limit_bytes() const { return memory_.limit_bytes(); }
 };
 
 TEST_F(RequestBufferTest, ManyStreamsArePausedWithinThePoolsAndAllComplete) {
@@ -116,6 +114,45 @@ TEST_F(RequestBufferTest, AStreamThatBeginsBeforeTheServersSettingsCompletes) {
   });
   RunUntilDone(1);
   EXPECT_EQ(client->answer(call).status(), "0");
+}
+
+TEST_F(RequestBufferTest, MessagesBeyondTheInitialWindowArePipelined) {
+  const auto client = Connect();
+  const int32_t call = client->Request(HeadersOf("/test/Keep"), Messages(5, 40'000), false);
+  Run();
+
+  // The client can send the next one whole, without hearing from the server.
+  client->Freeze();
+  client->SendMore(call, Messages(1, 40'000), false);
+  Run();
+  EXPECT_EQ(services_.kept_bytes, 6 * 40'000u);
+  client->Thaw();
+}
+
+TEST_F(RequestBufferTest, TheStreamsOfAFrozenClientHoldOthersUpOnlyOnce) {
+  const auto frozen = Connect();
+  std::vector<int32_t> calls(40);
+  const std::string large = Messages(1, 900'000);
+  for (int32_t& call : calls)
+    call = frozen->Request(HeadersOf("/test/Keep"), large.substr(0, 40'000), false);
+  Run();
+  ASSERT_GE(memory_.waiting(), 30u);
+  frozen->Freeze();
+
+  const auto client = Connect();
+  const int32_t short_one = client->Request(HeadersOf("/test/Keep"), Messages(1, 100));
+  const int32_t long_one = client->Request(HeadersOf("/test/Keep"), large);
+  Run();
+  EXPECT_EQ(client->answer(short_one).status(), "0");
+  Run(15 * kSecond);
+  EXPECT_EQ(client->answer(long_one).status(), "0");
+
+  // Those that have only lost their turns continue.
+  frozen->Thaw();
+  for (const int32_t call : calls) frozen->SendMore(call, large.substr(40'000), true);
+  RunUntilDone(42);
+  const auto is_done = [&](int32_t call) { return frozen->answer(call).status() == "0"; };
+  EXPECT_GE(std::ranges::count_if(calls, is_done), 30);
 }
 
 TEST_F(RequestBufferTest, HttpBodiesWaitForMemory) {

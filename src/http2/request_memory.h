@@ -17,7 +17,7 @@ namespace cairn::http2 {
 struct RequestMemory {
   explicit RequestMemory(size_t limit_bytes)
       : windows(base::MemoryPool::New(limit_bytes / 4)),
-        messages(base::MemoryPool::New(limit_bytes - limit_bytes / 4)) {}
+        messages(base::MemoryPool::New(limit_bytes / 3 * 2)) {}
 
   // The window with which each stream begins.
   size_t initial_window_bytes() const {
@@ -25,9 +25,19 @@ struct RequestMemory {
                       kMaxInitialWindowBytes);
   }
 
+  // Of all its parts.
+  size_t limit_bytes() const {
+    return windows->limit_bytes() + messages->limit_bytes() + messages->reserve().limit_bytes();
+  }
+  size_t used_bytes() const {
+    return windows->used_bytes() + messages->used_bytes() + messages->reserve().used_bytes();
+  }
+  size_t waiting() const { return messages->waiting() + messages->reserve().waiting(); }
+
   // For the streams' windows, and the bytes that arrive in them. Nobody waits for it.
   std::shared_ptr<base::MemoryPool> windows;
   // For messages that exceed their window, or that a service keeps. Streams wait for it in turn.
+  // Only complete messages use its reserve, so they never wait for a client.
   std::shared_ptr<base::MemoryPool> messages;
 };
 

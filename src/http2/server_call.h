@@ -88,6 +88,8 @@ class ServerCall {
   virtual std::optional<std::string_view> header(std::string_view name) const = 0;
   // How long the client waits for the call, from its start. 0: it has not said.
   virtual int64_t timeout_ns() const { return 0; }
+  // About how many more bytes the client accepted when the last write ended, or the call began.
+  virtual size_t send_room_bytes() const { return SIZE_MAX; }
   // How long a read may wait for a quota or for memory. 0: until the call is cancelled.
   virtual int64_t admission_wait_ns() const { return 0; }
 

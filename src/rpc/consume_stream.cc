@@ -18,6 +18,9 @@
 namespace cairn::rpc {
 namespace {
 
+// Smaller fetches would cost more in reads than they save in memory.
+constexpr size_t kLeastFetchBytes = 32 << 10;
+
 // The operations that the stream can start now.
 struct ConsumeWork {
   bool write = false;
@@ -126,8 +129,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
     using AtEnd = broker::ReadUntil::AtEnd;
     // Compaction may have removed all records before `end_`, and only an answer shows that.
     const AtEnd at_end = end_.has_value() && !was_empty_ ? AtEnd::kAnswer : AtEnd::kWait;
-    return partition_->Read(broker::LogPlace::At(next_fetch_),
-                            builder_->empty() ? input_.max_bytes : 0,
+    return partition_->Read(broker::LogPlace::At(next_fetch_), builder_->empty() ? FetchBytes() : 0,
                             {.at_end = at_end,
                              .on_wait = [self = shared_from_this()] { self->OnWait(); },
                              .gaps = input_.gaps,
@@ -228,17 +230,25 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
       }
     }
     if (waited_ && !std::exchange(headers_sent_, true)) work.send_headers = writing_ = true;
-    if (ready_.empty() && !end_status_.has_value() && !fetching_ && (!writing_ || MayPrefetch())) {
+    if (ready_.empty() && !end_status_.has_value() && !fetching_ &&
+        (!writing_ || !IsMemoryShort())) {
       fetching_ = true;
       work.fetch = true;
+      send_room_bytes_ = call_.send_room_bytes();
     }
     return work;
   }
 
-  // A client that has paused would hold the memory, or wait for it, at the cost of those that read.
-  bool MayPrefetch() const {
+  // Then a stream reads only what its client can take. A slow one would hold the memory, or wait
+  // for it, at the cost of the others.
+  bool IsMemoryShort() const {
     const base::MemoryPool& memory = context_.node.response_memory();
-    return memory.used_bytes() < memory.limit_bytes() / 2;
+    return memory.used_bytes() >= memory.limit_bytes() / 2;
+  }
+
+  size_t FetchBytes() const {
+    if (!IsMemoryShort()) return input_.max_bytes;
+    return std::min<size_t>(input_.max_bytes, std::max(send_room_bytes_, kLeastFetchBytes));
   }
 
   void FinishEarly(ConsumeWork& work) CAIRN_REQUIRES(mutex_) {
@@ -268,6 +278,7 @@ class ConsumeStream final : public SteppedStream<ConsumeStream, ConsumeWork, Cal
 
   // Used by the running fetch.
   std::optional<ResponseBuilder> builder_;
+  size_t send_room_bytes_ = 0;
   std::optional<Offset> end_;
   Offset start_;
   Offset next_fetch_;

@@ -12,23 +12,20 @@ void AddMemoryMetrics(telemetry::Samples& samples, const MemorySources& sources,
     samples.Add(Metric::kMemoryPoolUsed, used, {pool});
     samples.Add(Metric::kMemoryPoolLimit, limit, {pool});
   };
-  const auto add_with_queue = [&](std::string_view name, const base::MemoryPool& pool) {
+  const auto add_with_queue = [&](std::string_view name, const auto& pool) {
     add(name, pool.used_bytes(), pool.limit_bytes());
     samples.Add(Metric::kMemoryPoolWaiting, uint64_t{pool.waiting()}, {name});
   };
-  const auto add_sum = [&](std::string_view name, const base::MemoryPool& a,
-                           const base::MemoryPool& b) {
-    add(name, a.used_bytes() + b.used_bytes(), a.limit_bytes() + b.limit_bytes());
-    samples.Add(Metric::kMemoryPoolWaiting, uint64_t{a.waiting() + b.waiting()}, {name});
-  };
   const auto add_with_reserve = [&](std::string_view name, const base::MemoryPool& pool) {
-    add_sum(name, pool, pool.reserve());
+    const base::MemoryPool& reserve = pool.reserve();
+    add(name, pool.used_bytes() + reserve.used_bytes(), pool.limit_bytes() + reserve.limit_bytes());
+    samples.Add(Metric::kMemoryPoolWaiting, uint64_t{pool.waiting() + reserve.waiting()}, {name});
   };
   const MemoryBudget& budget = *sources.budget;
   broker::ReplicaHost& host = node.host();
   samples.Add(Metric::kMemoryLimit, budget.limit);
   add_with_reserve("kafka_requests", *sources.kafka_requests);
-  add_sum("http2_requests", *sources.http2_requests->messages, *sources.http2_requests->windows);
+  add_with_queue("http2_requests", *sources.http2_requests);
   add("writes", host.counters().inflight_bytes, budget.writes);
   add("replication", host.replication_memory().used_bytes(), budget.replication);
   add_with_reserve("responses", node.response_memory());

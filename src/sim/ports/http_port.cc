@@ -54,6 +54,7 @@ class HttpPort::Call final : public http2::ServerCall, public http2::CallEvents 
   }
   std::shared_ptr<void> TakeMessageMemory() override { return call_.TakeMessageMemory(); }
   std::string_view method() const override { return call_.method(); }
+  size_t send_room_bytes() const override { return call_.send_room_bytes(); }
   std::string peer() const override { return call_.peer(); }
   std::shared_ptr<const http2::Caller> caller() const override { return call_.caller(); }
   std::optional<std::string_view> header(std::string_view name) const override {
