@@ -7,6 +7,7 @@
 #include "cluster/archive/archive_folder.h"
 #include "cluster/archive/archive_reads.h"
 #include "cluster/peers/peer_calls.h"
+#include "cluster/plan/voter_notes.h"
 #include "cluster/replicas/arranger.h"
 #include "cluster/replicas/compactor.h"
 #include "cluster/replicas/repairer.h"
@@ -37,6 +38,9 @@ std::vector<NodeId> SourcesOf(const NodeCore& core, GroupId group) {
     nodes.insert(nodes.end(), others.begin(), others.end());
   } else if (const PartitionInfo* partition = view->metadata.FindPartition(group)) {
     nodes.insert(nodes.end(), partition->replicas.begin(), partition->replicas.end());
+    // A replica that is leaving may have the only intact copy.
+    const std::vector<NodeId> voters = PossibleVotersOf(view->metadata, *partition);
+    nodes.insert(nodes.end(), voters.begin(), voters.end());
   }
   std::vector<NodeId> sources;
   for (const NodeId node : nodes) {

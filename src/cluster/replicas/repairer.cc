@@ -52,26 +52,35 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
   std::string words() const { return base::StrCat("being refetched from ", SourceName()); }
   GroupId group() const { return patient_.group; }
 
-  // A removed node may still have an old log, with keys whose deletions were dropped.
   void Start() {
-    if (patient_.replica == nullptr || !owner_->dependencies_.may_lack_records(patient_.group)) {
-      return Prepare();
-    }
+    if (patient_.replica == nullptr) return Prepare();
     patient_.loop->Post([self = shared_from_this()] {
       self->OnLoop([self, members = self->patient_.replica->Status().configuration] {
-        // The first source is the leader, if one is known. This replica may learn of it late.
-        std::vector<NodeId>& sources = self->sources_;
-        const auto is_no_member = [&](NodeId node) {
-          return node != kArchive && !members.members().empty() && !members.Contains(node);
-        };
-        sources.erase(std::remove_if(sources.begin() + 1, sources.end(), is_no_member),
-                      sources.end());
+        self->FitSourcesTo(members);
         self->Prepare();
       });
     });
   }
 
  private:
+  // The metadata names neither a standby that is leaving, nor members that it has not heard of yet.
+  void FitSourcesTo(const consensus::Configuration& members) {
+    const Dependencies& with = owner_->dependencies_;
+    for (const consensus::Member& member : members.members()) {
+      if (member.node == with.self || std::ranges::count(sources_, member.node) > 0) continue;
+      sources_.insert(std::ranges::find(sources_, kArchive), member.node);
+    }
+
+    // A removed node may still have an old log, with keys whose deletions were dropped.
+    if (!with.may_lack_records(patient_.group)) return;
+    const auto is_no_member = [&](NodeId node) {
+      return node != kArchive && !members.members().empty() && !members.Contains(node);
+    };
+    // The first source is the leader, if one is known. This replica may learn of it late.
+    sources_.erase(std::remove_if(sources_.begin() + 1, sources_.end(), is_no_member),
+                   sources_.end());
+  }
+
   // ---- hops; all end when the repairer is stopped ----
 
   void OnLoop(env::Executor::Task task) { owner_->scope_.Post(std::move(task)); }
