@@ -38,6 +38,15 @@ class File {
   // file.
   virtual absl::StatusOr<size_t> ReadAt(uint64_t position, std::span<char> into) const = 0;
 
+  // As ReadAt, but from the disk itself, and without a change of the page cache. Where the file
+  // system cannot do that, it is ReadAt. Any thread.
+  virtual absl::StatusOr<size_t> ReadUncachedAt(uint64_t position, std::span<char> into) const {
+    return ReadAt(position, into);
+  }
+  // Drops the file's clean pages from the page cache, so that ReadAt sees what the disk holds. Any
+  // thread.
+  virtual absl::Status DropCachedPages() const { return absl::OkStatus(); }
+
   // Writes the buffers one behind the other at `position`, growing the file as needed. On an error
   // an unknown part was written.
   virtual absl::Status WriteAt(uint64_t position, std::span<const std::string_view> buffers) = 0;

@@ -35,6 +35,14 @@ class LimitedFileSystem::SharedFile final : public File {
     CAIRN_ASSIGN_OR_RETURN(const auto file, Use(false));
     return file->ReadAt(position, into);
   }
+  absl::StatusOr<size_t> ReadUncachedAt(uint64_t position, std::span<char> into) const override {
+    CAIRN_ASSIGN_OR_RETURN(const auto file, Use(false));
+    return file->ReadUncachedAt(position, into);
+  }
+  absl::Status DropCachedPages() const override {
+    CAIRN_ASSIGN_OR_RETURN(const auto file, Use(false));
+    return file->DropCachedPages();
+  }
   absl::Status WriteAt(uint64_t position, std::span<const std::string_view> buffers) override {
     CAIRN_ASSIGN_OR_RETURN(const auto file, Use(true));
     return file->WriteAt(position, buffers);

@@ -8,11 +8,13 @@
 #include <algorithm>
 #include <cerrno>
 #include <climits>
+#include <memory>
 #include <utility>
 
 #include "absl/container/inlined_vector.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "base/uninitialized.h"
 #include "env/posix_error.h"
 
 namespace cairn::env {
@@ -23,6 +25,8 @@ constexpr size_t kMaxBuffersPerCall = 1024;
 // A larger write starts its writeback at once, so that the disk works while the next files are
 // written. Smaller ones may gather in the page cache, because the journal makes them durable.
 constexpr size_t kMaxLazyWriteBytes = 64 << 10;
+// O_DIRECT requires whole logical blocks, at aligned addresses. This is a multiple of common sizes.
+constexpr size_t kDirectBlockBytes = 4096;
 
 }  // namespace
 
@@ -46,6 +50,48 @@ absl::StatusOr<size_t> PosixFile::ReadAt(uint64_t position, std::span<char> into
     }
   }
   return done;
+}
+
+// O_DIRECT would apply to all users of a descriptor, so the read opens its own. The link in /proc
+// leads to this file even after a rename.
+absl::StatusOr<size_t> PosixFile::ReadUncachedAt(uint64_t position, std::span<char> into) const {
+  const std::string link = base::StrCat("/proc/self/fd/", descriptor_);
+  const int direct = ::open(link.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC);
+  if (direct < 0) return ReadAt(position, into);
+  const PosixFile closes_direct(direct, path_);
+
+  const size_t skipped = position % kDirectBlockBytes;
+  const size_t blocks = (skipped + into.size() + kDirectBlockBytes - 1) / kDirectBlockBytes;
+  const size_t size = blocks * kDirectBlockBytes;
+  size_t room = size + kDirectBlockBytes;
+  std::string buffer = base::UninitializedString(room);
+  void* aligned = buffer.data();
+  char* const start = static_cast<char*>(std::align(kDirectBlockBytes, size, aligned, room));
+
+  // Only the end of the file leaves a partial block.
+  size_t done = 0;
+  while (done < size && done % kDirectBlockBytes == 0) {
+    const ssize_t got =
+        ::pread(direct, start + done, size - done, static_cast<off_t>(position - skipped + done));
+    if (got > 0) {
+      done += static_cast<size_t>(got);
+    } else if (got == 0) {
+      break;
+    } else if (errno == EINVAL) {
+      return ReadAt(position, into);  // the file system needs another alignment
+    } else if (errno != EINTR) {
+      return PosixError(errno, "read", path_);
+    }
+  }
+
+  const size_t bytes = std::min(into.size(), done - std::min(done, skipped));
+  std::copy_n(start + skipped, bytes, into.data());
+  return bytes;
+}
+
+absl::Status PosixFile::DropCachedPages() const {
+  const int error = ::posix_fadvise(descriptor_, 0, 0, POSIX_FADV_DONTNEED);
+  return error == 0 ? absl::OkStatus() : PosixError(error, "fadvise", path_);
 }
 
 absl::Status PosixFile::WriteAt(uint64_t position, std::span<const std::string_view> buffers) {

@@ -17,6 +17,8 @@ class PosixFile final : public File {
   PosixFile& operator=(const PosixFile&) = delete;
 
   absl::StatusOr<size_t> ReadAt(uint64_t position, std::span<char> into) const override;
+  absl::StatusOr<size_t> ReadUncachedAt(uint64_t position, std::span<char> into) const override;
+  absl::Status DropCachedPages() const override;
   absl::Status WriteAt(uint64_t position, std::span<const std::string_view> buffers) override;
   absl::Status WriteBehind(uint64_t position, std::span<const std::string_view> buffers) override;
   absl::Status Sync() override;

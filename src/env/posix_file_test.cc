@@ -5,6 +5,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <csignal>
@@ -31,6 +32,43 @@ class PosixFileTest : public testing::Test {
   const std::unique_ptr<FileSystem> fs_ = NewPosixFileSystem();
   std::unique_ptr<File> file_;
 };
+
+TEST_F(PosixFileTest, AnUncachedReadReturnsTheSameBytesAtAnyAlignment) {
+  std::string content;
+  for (int i = 0; content.size() < 20'000; ++i) content += std::to_string(i);
+  const std::array<std::string_view, 1> buffers = {content};
+  ASSERT_EQ(file_->WriteAt(0, buffers), absl::OkStatus());  // its pages are still dirty
+  ASSERT_EQ(fs_->Rename(Path(), Path() + ".moved"), absl::OkStatus());
+
+  for (const size_t position : {0, 1, 4095, 4096, 9'999, 19'999, 30'000}) {
+    for (const size_t size : {0, 1, 4096, 5'000, 30'000}) {
+      std::string read(size, '?');
+      read.resize(file_->ReadUncachedAt(position, read).value());
+      EXPECT_EQ(read, content.substr(std::min(position, content.size()), size)) << position;
+    }
+  }
+}
+
+TEST_F(PosixFileTest, AnUncachedReadLeavesThePageCacheAsItIs) {
+  std::string content(1 << 20, 'x');
+  const std::array<std::string_view, 1> buffers = {content};
+  ASSERT_EQ(file_->WriteAt(0, buffers), absl::OkStatus());
+  ASSERT_EQ(file_->Sync(), absl::OkStatus());
+  const auto reaches_disk = [&](auto read) {
+    const uint64_t before = fs_->ThreadReadBytes();
+    EXPECT_EQ((*file_.*read)(0, content).value(), content.size());
+    return fs_->ThreadReadBytes() - before >= content.size();
+  };
+
+  ASSERT_EQ(file_->DropCachedPages(), absl::OkStatus());
+  if (!reaches_disk(&File::ReadAt)) GTEST_SKIP() << "this file system counts no reads of a disk";
+  EXPECT_TRUE(reaches_disk(&File::ReadUncachedAt));
+  EXPECT_FALSE(reaches_disk(&File::ReadAt));
+
+  ASSERT_EQ(file_->DropCachedPages(), absl::OkStatus());
+  EXPECT_TRUE(reaches_disk(&File::ReadUncachedAt));
+  EXPECT_TRUE(reaches_disk(&File::ReadAt));
+}
 
 TEST_F(PosixFileTest, ReportsAFullDevice) {
   const auto full = fs_->Open("/dev/full", OpenMode::kReadWrite).value();

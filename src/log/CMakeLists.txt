@@ -7,7 +7,7 @@ cairn_layer(log EXCEPTIONS
 # Every record is encoded and decoded here, and log_bench shows that -O2 is slower.
 target_compile_options(cairn_log PRIVATE $<$<CONFIG:Release>:-O3>)
 cairn_test(log OPTIMIZED
-  SOURCES bulk_budget_test.cc entry_test.cc foreign_codecs_test.cc entry_run_test.cc journal_crash_test.cc journal_test.cc log_padding_test.cc log_beside_writer_test.cc log_bit_flip_test.cc log_cleaning_test.cc log_crash_test.cc log_damage_test.cc log_property_test.cc log_read_cost_test.cc log_repair_test.cc log_retention_test.cc log_runs_test.cc log_test.cc records_test.cc tail_cache_test.cc
+  SOURCES bulk_budget_test.cc entry_test.cc foreign_codecs_test.cc entry_run_test.cc journal_crash_test.cc journal_test.cc log_padding_test.cc log_beside_writer_test.cc log_bit_flip_test.cc log_cleaning_test.cc log_crash_test.cc log_damage_test.cc log_property_test.cc log_read_cost_test.cc log_repair_test.cc log_retention_test.cc log_runs_test.cc log_test.cc log_verify_test.cc records_test.cc tail_cache_test.cc
   DEPENDS cairn::env_testing ${CAIRN_RAPIDCHECK})
 cairn_benchmark(log_bench log_bench.cc cairn::log)
 cairn_benchmark(index_bench index_bench.cc cairn::log)

@@ -85,6 +85,12 @@ struct TermStart {
   Offset first_offset;
 };
 
+// The result of Log::Verify.
+struct VerifiedRange {
+  Index next;          // where the verification continues
+  uint64_t bytes = 0;  // of the entries that were intact
+};
+
 enum class WriteCost : uint8_t {
   kAppend,        // needs no sync of its own
   kRollAfter,     // likewise with Rolls::kNever; the segment has only just reached its age limit
@@ -267,6 +273,12 @@ class Log {
   // them.
   std::optional<std::vector<Entry>> ReadCachedByIndex(Index from, Index limit,
                                                       size_t max_bytes) const;
+
+  // Checks about `max_bytes` of entries from `from` on, as the disk holds them: it neither uses nor
+  // fills a cache. Damage is no error: it is added to damages(), and the rest of its segment is
+  // left to the repair. Entries that are no longer in the log are skipped. Blocking. Errors: those
+  // of the file system; ABORTED as ReadByIndex; UNAVAILABLE while the log is failed().
+  absl::StatusOr<VerifiedRange> Verify(Index from, size_t max_bytes) const;
 
   // First offset in [start_offset(), limit) whose record has a timestamp >= timestamp_ms; `limit`
   // when there is none. Blocking. Errors: as Read; DATA_LOSS also when the record may be among lost

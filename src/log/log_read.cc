@@ -183,6 +183,57 @@ absl::StatusOr<std::vector<Entry>> Log::ReadByIndex(Index from, Index limit,
   return entries;
 }
 
+absl::StatusOr<VerifiedRange> Log::Verify(Index from, size_t max_bytes) const {
+  const uint64_t cut_marks = cut_marks_;
+  const Index end = end_index();
+  const Segments list = segments();
+  from = std::max(from, list.front()->base_index());
+  if (from >= end) return VerifiedRange{.next = from};
+  const auto& segment = list[static_cast<size_t>(FindIndex(list, from))];
+  // A reset may have shortened the log since `end` was read.
+  if (segment == list.back() && from >= segment->end_index()) return VerifiedRange{.next = from};
+
+  // The descriptor of a file that somebody has deleted stays readable.
+  if (const auto found = fs_.Stat(segment->path()); !found.ok()) {
+    const Segments now = segments();
+    const bool was_replaced = std::ranges::find(now, segment) == now.end();
+    if (was_replaced) return VerifiedRange{.next = from};
+    return found.status();
+  }
+
+  Segment::ReadOptions options;
+  options.from_index = from;
+  options.limit_offset = Offset(UINT64_MAX);
+  options.max_bytes = max_bytes;
+  options.uncached = true;
+  std::vector<Entry> entries;
+  Damage damage{.file = segment->path(),
+                .position = segment->size_bytes(),
+                .end_position = segment->size_bytes(),
+                .first_offset = segment->base_offset(),
+                .end_offset = segment->end_offset(),
+                .what = base::StrCat("index ", from.value(), " is missing")};
+  const absl::Status status = segment->Read(options, entries, &damage);
+  if (cut_marks % 2 != 0 || cut_marks != cut_marks_) return CutMeanwhile(from);
+  if (failed()) return UnreadableUntilReopened(*segment);
+  if (!status.ok() && !absl::IsDataLoss(status)) return status;
+
+  if (entries.empty()) {
+    // The repair would find an intact copy in the page cache, and leave the file as it is.
+    const absl::Status dropped = segment->DropCachedPages();
+    NoteDamage(*segment, damage);
+    CAIRN_RETURN_IF_ERROR(dropped);
+    return VerifiedRange{.next = std::max(segment->end_index(), from + 1)};
+  }
+
+  VerifiedRange range{.next = entries.back().header.end_index()};
+  for (const Entry& entry : entries) {
+    // Entries without records mostly stand in runs, which take next to no space.
+    if (!entry.header.hollow()) range.bytes += entry.size_bytes();
+  }
+  return range;
+}
+
 absl::StatusOr<Offset> Log::OffsetForTimestamp(int64_t timestamp_ms, Offset limit) const {
   CAIRN_ASSIGN_OR_RETURN(const Offset found, FirstReadableAt(timestamp_ms, limit));
   // The record sought may be among lost ones right before: what was lost is not known to be

@@ -152,12 +152,14 @@ class Segment {
     size_t max_bytes = 0;
     FirstEntry first = FirstEntry::kAlways;
     IndexCache* index_cache = nullptr;
+    bool uncached = false;  // as env::File::ReadUncachedAt
   };
   // Appends to `entries`. Nothing when the segment has no such entry below the limit.
   // Errors: DATA_LOSS (DamageError) when the first entry asked for is damaged or missing; then
   // `damage`, when given, is what was met.
   absl::Status Read(const ReadOptions& options, std::vector<Entry>& entries,
                     Damage* damage = nullptr) const;
+  absl::Status DropCachedPages() const { return store_->DropCachedPages(); }
 
  private:
   Segment(std::string path, StoreHeader header, std::unique_ptr<env::File> store)

@@ -125,7 +125,9 @@ class Walk {
     buffer_ = std::make_shared<std::string>(
         base::UninitializedString(static_cast<size_t>(std::min(end, size_) - position_)));
     buffer_at_ = position_;
-    const auto got = file_.ReadAt(position_, {buffer_->data(), buffer_->size()});
+    const std::span<char> into(*buffer_);
+    const auto got =
+        options_.uncached ? file_.ReadUncachedAt(position_, into) : file_.ReadAt(position_, into);
     buffer_->resize(got.value_or(0));
     return got.status();
   }
