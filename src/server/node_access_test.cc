@@ -65,6 +65,7 @@ constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
     {"FindMetadataEnd", cluster::calls::FindMetadataEnd::kMethod},
     {"ReportChanges", cluster::calls::ReportChanges::kMethod},
     {"Contacts", cluster::calls::Contacts::kMethod},
+    {"Verify", cluster::calls::Verify::kMethod},
     {"Relayed", cluster::RelayedCall::kMethod},
 };
 

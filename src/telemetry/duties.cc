@@ -37,6 +37,7 @@ constexpr std::array<DutySpec, kDutyCount> kDutySpecs = {{
     {Duty::kCheckpoints, "checkpoints", 3 * kDutySecondMs, 10 * kDutyMinuteMs},
     {Duty::kSnapshots, "snapshots", 10 * kDutySecondMs, 10 * kDutyMinuteMs},
     {Duty::kRepair, "repair", kDutyMinuteMs, 60 * kDutyMinuteMs},
+    {Duty::kScrubbing, "scrubbing", kDutyMinuteMs, 60 * kDutyMinuteMs},
     {Duty::kArchiving, "archiving", 30 * kDutySecondMs, 60 * kDutyMinuteMs},
     {Duty::kArchiveRetention, "archive_retention", 30 * kDutySecondMs, 60 * kDutyMinuteMs},
     {Duty::kStateSnapshots, "state_snapshots", kDutyMinuteMs, 30 * kDutyMinuteMs},

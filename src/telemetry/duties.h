@@ -34,6 +34,7 @@ enum class Duty : uint8_t {
   kCheckpoints,
   kSnapshots,
   kRepair,
+  kScrubbing,
   kArchiving,
   kArchiveRetention,
   kStateSnapshots,

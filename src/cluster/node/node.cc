@@ -34,6 +34,8 @@
 #include "cluster/replicas/compaction_marks.h"
 #include "cluster/replicas/compactor.h"
 #include "cluster/replicas/retention.h"
+#include "cluster/replicas/scrubber.h"
+#include "cluster/replicas/verifier.h"
 #include "cluster/upkeep/clock_watch.h"
 #include "cluster/upkeep/projected_metadata.h"
 #include "cluster/upkeep/supervisor.h"
@@ -87,7 +89,9 @@ Node::Node(Dependencies dependencies, NodeOptions options)
       repair_service_(
           std::make_unique<RepairService>(core_, [this] { return StartMember(NodeId()); })),
       references_(std::make_unique<ArchiveReferences>(core_)),
-      retention_(std::make_unique<Retention>(core_)) {
+      retention_(std::make_unique<Retention>(core_)),
+      verifier_(std::make_unique<Verifier>(core_)),
+      scrubber_(std::make_unique<Scrubber>(core_, *verifier_)) {
   ServeMetadataEnd(core_);
 }
 
@@ -368,6 +372,7 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
             tenants_.Poll();
             shortage_reporter_->TellShortage(loss_acceptance_->Troubles());
             repair_service_->Poll();
+            scrubber_->Poll();
             if (core_.gate->misses_changes() && core_.gate->waiting_ms() == 0) {
               core_.gate->Confirm([this](const MetadataGate::View& newest) {
                 core_.arranger->FollowDeletions(newest->metadata);
@@ -541,6 +546,7 @@ void Node::Stop() {
       if (core_.gate != nullptr) core_.gate->Stop();
       commands_.pending().Stop();
       repair_service_->Stop();
+      verifier_->Stop();
       references_->Stop();
       if (core_.compactor != nullptr) core_.compactor->Stop();
       if (compaction_marks_ != nullptr) compaction_marks_->Stop();

@@ -39,8 +39,10 @@ class Reassignments;
 class RepairService;
 class Reports;
 class Retention;
+class Scrubber;
 class ShortageReporter;
 class Registration;
+class Verifier;
 
 class Node final : public broker::Broker {
  public:
@@ -84,6 +86,7 @@ class Node final : public broker::Broker {
   const MirrorLags& mirror_lags() const { return mirror_lags_; }
   const std::shared_ptr<telemetry::DutyTable>& duties() const { return core_.duties; }
   Retention& retention() { return *retention_; }
+  Verifier& verifier() { return *verifier_; }
   ClockService& clock_service() { return *clock_service_; }
   LossAcceptance& loss_acceptance() { return *loss_acceptance_; }
   const HealthCheck& health() const { return *health_; }
@@ -250,6 +253,8 @@ class Node final : public broker::Broker {
   const std::unique_ptr<RepairService> repair_service_;
   const std::unique_ptr<ArchiveReferences> references_;
   const std::unique_ptr<Retention> retention_;
+  const std::unique_ptr<Verifier> verifier_;
+  const std::unique_ptr<Scrubber> scrubber_;
   std::shared_ptr<CompactionMarks> compaction_marks_;
   CompactionCounters compaction_counters_;
   bool gossips_ = false;                            // the membership knows this node

@@ -24,6 +24,7 @@ inline constexpr int32_t kMaxControllerVoters = 7;
 inline constexpr int64_t kMaxGraceMs = 366LL * 24 * 3600 * 1000;
 // More than any network carries.
 inline constexpr int32_t kMaxCopyRateMib = 1'000'000;
+inline constexpr int64_t kMaxScrubIntervalMs = 366LL * 24 * 3600 * 1000;
 
 struct ClusterSettings {
   // Of topics that name none: min(this, nodes), healed upwards as nodes come.
@@ -37,6 +38,8 @@ struct ClusterSettings {
   // Replicas move away from a disk that is fuller (node_fitness.h).
   int32_t disk_high_percent = 85;
   bool balance_paused = false;
+  // Each node verifies all its logs once in about this time. 0: it does not.
+  int64_t scrub_interval_ms = 7LL * 24 * 3600 * 1000;
 
   static void Fields(auto& self, auto& v);
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
@@ -50,6 +53,7 @@ struct ChangeSettings {
   std::optional<int32_t> copy_rate_mib = {};
   std::optional<int32_t> disk_high_percent = {};
   std::optional<bool> balance_paused = {};  // false also unpins all partitions
+  std::optional<int64_t> scrub_interval_ms = {};
 
   static constexpr std::string_view kName = "change_settings";
   Feature Needs() const;
@@ -108,6 +112,12 @@ inline constexpr std::tuple kClusterSettings = {
                          .low = false,
                          .high = true,
                          .feature = feature::kBalancing},
+    ClusterSetting<int64_t>{.name = "scrub_interval_ms",
+                            .value = &ClusterSettings::scrub_interval_ms,
+                            .change = &ChangeSettings::scrub_interval_ms,
+                            .low = 0,
+                            .high = kMaxScrubIntervalMs,
+                            .feature = feature::kVerification},
 };
 
 // Calls `visit(row)` for each row of the table, in order.

@@ -22,6 +22,8 @@ constexpr std::string_view kLostKey = "lost";
 constexpr std::string_view kRunKey = "run";
 constexpr std::string_view kClockKey = "clock";
 constexpr std::string_view kLeavingKey = "leaving";
+constexpr std::string_view kScrubGroupKey = "scrub-group";
+constexpr std::string_view kScrubIndexKey = "scrub-index";
 
 std::string GroupKey(GroupId group) { return absl::StrFormat("g%016x", group.value()); }
 std::string VoteKey(GroupId group) { return GroupKey(group) + "v"; }
@@ -293,6 +295,21 @@ absl::StatusOr<int64_t> StableStore::ClockRightMs() const {
 
 absl::Status StableStore::SetClockRightMs(int64_t wall_ms) {
   return SetNumber(kClockKey, static_cast<uint64_t>(wall_ms));
+}
+
+absl::StatusOr<StableStore::ScrubPosition> StableStore::LoadScrubPosition() const {
+  CAIRN_ASSIGN_OR_RETURN(const uint64_t group, Number(kScrubGroupKey));
+  CAIRN_ASSIGN_OR_RETURN(const uint64_t index, Number(kScrubIndexKey));
+  return ScrubPosition{GroupId(group), Index(index)};
+}
+
+absl::Status StableStore::SetScrubPosition(ScrubPosition position) {
+  std::string group;
+  std::string index;
+  base::AppendLittleEndian<uint64_t>(group, position.group.value());
+  base::AppendLittleEndian<uint64_t>(index, position.index.value());
+  return ApplyTogether({{std::string(kScrubGroupKey), std::move(group)},
+                        {std::string(kScrubIndexKey), std::move(index)}});
 }
 
 absl::StatusOr<std::set<NodeId>> StableStore::LostNodes() const {

@@ -17,6 +17,7 @@
 //   key    "run"                                          value   ms (8)
 //   key    "clock"                                        value   ms (8)
 //   key    "leaving"                                      value   0 or 1 (8)
+//   key    "scrub-group", "scrub-index"                   value   group (8); index (8)
 //
 // One for all groups of a node: what waits while the disk works is made durable together.
 #pragma once
@@ -142,6 +143,16 @@ class StableStore {
   // What the wall clock said when it was last known to be right; 0: never. Blocking.
   absl::StatusOr<int64_t> ClockRightMs() const;
   absl::Status SetClockRightMs(int64_t wall_ms);
+
+  // The entry at which scrubbing continues; 0 and 0 at first. Blocking.
+  struct ScrubPosition {
+    GroupId group;
+    Index index;
+
+    friend bool operator==(const ScrubPosition&, const ScrubPosition&) = default;
+  };
+  absl::StatusOr<ScrubPosition> LoadScrubPosition() const;
+  absl::Status SetScrubPosition(ScrubPosition position);
 
  private:
   struct Waiting {
