@@ -246,6 +246,17 @@ struct UsersInfo {
   bool in_use = false;  // whether clients can log in with a password at the node that answered
 };
 
+// How far the verification of a replica has come.
+struct ReplicaVerification {
+  // Positions in the replica's log, which are no offsets.
+  uint64_t next = 0;
+  uint64_t end = 0;
+  bool complete = false;
+  uint64_t verified_bytes = 0;
+  uint64_t log_bytes = 0;   // the size of the replica
+  std::string damage = {};  // the first corruption that was found; empty: none
+};
+
 // How far a partition is archived, as its leader says.
 struct ArchivedPartition {
   std::string topic = {};
@@ -420,6 +431,14 @@ class CAIRN_EXPORT Admin {
   absl::StatusOr<std::string> GetMetrics(int32_t node, const std::vector<std::string>& names = {});
   // An object of JSON: build, process, machine, config without keys, health, log (its last lines).
   absl::StatusOr<std::string> GetDiagnostics(int32_t node);
+
+  // Has `node` read the next part of its replica from its disk, for about half a second, and check
+  // it. Corruption starts a repair. Pass the result as `so_far` until it is complete. Errors:
+  // NOT_FOUND; FAILED_PRECONDITION when the node has no open replica, or runs a release before 0.8;
+  // UNAVAILABLE (NODE_UNREACHABLE); INTERNAL when its disk fails.
+  absl::StatusOr<ReplicaVerification> VerifyReplica(const std::string& topic, int32_t partition,
+                                                    int32_t node,
+                                                    const ReplicaVerification& so_far = {});
 
   // ---- the archive ----
 

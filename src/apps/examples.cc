@@ -33,6 +33,7 @@ cairn topic alter orders --retention-bytes 10GB
 cairn topic delete-records orders --before 7d
 cairn topic list --profile prod
 cairn topic describe orders
+cairn topic verify orders
 cairn topic delete orders --dry-run
 cairn group set mailers --lock 5m --deliveries 10 --dead-letters failed-mails
 cairn group reset billing --topic orders --to 1h --dry-run

@@ -25,6 +25,7 @@ void AddGossipCommands(CLI::App& cluster, Chosen& chosen);
 // `cairn cluster recover`, which needs no server.
 void AddMayStopCommand(CLI::App& cluster, Chosen& chosen);
 void AddDrainCommand(CLI::App& cluster, Chosen& chosen);
+void AddTopicVerifyCommand(CLI::App& topic, Chosen& chosen);
 void AddAcceptLossCommand(CLI::App& cluster, Chosen& chosen);
 void AddRecoverCommand(CLI::App& cluster, Chosen& chosen);
 void AddBackupCommand(CLI::App& app, Chosen& chosen);

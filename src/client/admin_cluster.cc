@@ -147,6 +147,25 @@ absl::Status Admin::LeaseStop(int32_t node, int64_t duration_ms) {
   return AskAnyNode(client_->impl(), &AdminStub::LeaseStop, request).status();
 }
 
+absl::StatusOr<ReplicaVerification> Admin::VerifyReplica(const std::string& topic,
+                                                         int32_t partition, int32_t node,
+                                                         const ReplicaVerification& so_far) {
+  v1::VerifyReplicaRequest request;
+  request.set_topic(topic);
+  request.set_partition(partition);
+  request.set_node(node);
+  request.set_next(so_far.next);
+  request.set_end(so_far.end);
+  CAIRN_ASSIGN_OR_RETURN(const auto response,
+                         AskAnyNode(client_->impl(), &AdminStub::VerifyReplica, request));
+  return ReplicaVerification{.next = response.next(),
+                             .end = response.end(),
+                             .complete = response.next() >= response.end(),
+                             .verified_bytes = so_far.verified_bytes + response.verified_bytes(),
+                             .log_bytes = response.log_bytes(),
+                             .damage = so_far.damage.empty() ? response.damage() : so_far.damage};
+}
+
 absl::Status Admin::ConfirmClock(int32_t node) {
   v1::ConfirmClockRequest request;
   request.set_node(node);

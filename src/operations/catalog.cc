@@ -24,7 +24,7 @@ constexpr std::array kAllOperations = {
     &kDescribeCluster, &kDescribeNodeConfigs, &kValidateNodeConfigs, &kAlterNodeConfigs,
     &kGetDiagnostics, &kDescribeArchive, &kRepairArchive, &kTransferLeadership, &kMoveReplica,
     &kCancelMove, &kDrainNode, &kResumeNode, &kRemoveNode, &kDemoteNode, &kLeaseStop,
-    &kUnpinPartitions, &kConfirmClock, &kAcceptLoss,
+    &kUnpinPartitions, &kConfirmClock, &kAcceptLoss, &kVerifyReplica,
     &kAlterCluster, &kChangeKeys, &kSendEvent, &kGetAccessPolicy, &kSetAccessPolicy,
     &kListUsers, &kExportVerifiers, &kSetUser, &kDeleteUser, &kListAcls, &kChangeAcls, &kDescribeClientQuotas,
     &kListQuotas, &kSetQuota,

@@ -230,6 +230,7 @@ inline constexpr Operation kAlterNodeConfigs = Change("AlterNodeConfigs", needs:
 inline constexpr Operation kGetDiagnostics = Use("GetDiagnostics", needs::kAdminister);
 inline constexpr Operation kDescribeArchive = Use("DescribeArchive", needs::kAdminister);
 inline constexpr Operation kRepairArchive = Change("RepairArchive", needs::kAdminister);
+inline constexpr Operation kVerifyReplica = Use("VerifyReplica", needs::kAdminister);
 inline constexpr Operation kTransferLeadership = Change("TransferLeadership", needs::kAdminister);
 inline constexpr Operation kMoveReplica = Change("MoveReplica", needs::kAdminister);
 inline constexpr Operation kCancelMove = Change("CancelMove", needs::kAdminister);

@@ -182,6 +182,7 @@ void AdminService::AddTo(Methods& methods) {
   add("/cairn.v1.Admin/DescribeArchive", operations::kDescribeArchive,
       &AdminService::DescribeArchive);
   add("/cairn.v1.Admin/RepairArchive", operations::kRepairArchive, &AdminService::RepairArchive);
+  add("/cairn.v1.Admin/VerifyReplica", operations::kVerifyReplica, &AdminService::VerifyReplica);
 }
 
 void AdminService::CreateTopic(UnaryCall* call, const v1::CreateTopicRequest* request,

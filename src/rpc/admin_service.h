@@ -89,6 +89,8 @@ class AdminService final {
                        v1::DescribeArchiveResponse* response);
   void RepairArchive(UnaryCall* call, const v1::RepairArchiveRequest* request,
                      v1::RepairArchiveResponse* response);
+  void VerifyReplica(UnaryCall* call, const v1::VerifyReplicaRequest* request,
+                     v1::VerifyReplicaResponse* response);
 
  private:
   const ServiceContext& context_;

@@ -11,6 +11,7 @@
 #include "cluster/node/leadership.h"
 #include "cluster/node/reports.h"
 #include "cluster/plan/drain_warnings.h"
+#include "cluster/replicas/verifier.h"
 #include "rpc/admin/describe_archive.h"
 #include "rpc/admin_service.h"
 #include "rpc/cluster_codec.h"
@@ -111,6 +112,28 @@ void AdminService::RepairArchive(UnaryCall* call, const v1::RepairArchiveRequest
                                  v1::RepairArchiveResponse* /*response*/) {
   call->report().SetPartition(request->topic(), request->partition());
   StartRepairArchive(context_, *request, EndWithStatus(call));
+}
+
+void AdminService::VerifyReplica(UnaryCall* call, const v1::VerifyReplicaRequest* request,
+                                 v1::VerifyReplicaResponse* response) {
+  call->report().SetPartition(request->topic(), request->partition());
+  const absl::StatusOr<GroupId> group =
+      context_.node.topics().FindGroup(request->topic(), PartitionId(request->partition()));
+  if (!group.ok()) return call->End(group.status());
+
+  context_.node.verifier().Ask(
+      NodeId(request->node()),
+      {.group = *group, .from = Index(request->next()), .end = Index(request->end())},
+      [call, response](const absl::StatusOr<cluster::VerifyAnswer>& answer) {
+        if (answer.ok()) {
+          response->set_next(answer->next.value());
+          response->set_end(answer->end.value());
+          response->set_verified_bytes(answer->bytes);
+          response->set_log_bytes(answer->log_bytes);
+          response->set_damage(answer->damage);
+        }
+        call->End(answer.status());
+      });
 }
 
 void AdminService::TransferLeadership(UnaryCall* call, const v1::TransferLeadershipRequest* request,

@@ -13,6 +13,7 @@
 #include "apps/mirror/standby_view.h"
 #include "apps/node_names.h"
 #include "apps/number_flag.h"
+#include "apps/program.h"
 #include "apps/records/start_position.h"
 #include "apps/report.h"
 #include "base/json.h"
@@ -394,6 +395,8 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
             "Limit the deletion to this partition; may be repeated")
       ->type_name("N");
   AddYesFlag(*records, records_flags->yes);
+
+  AddTopicVerifyCommand(*topic, chosen);
 }
 
 }  // namespace cairn::apps
