@@ -300,6 +300,17 @@ absl::Status LibraftCore::Propose(std::span<const log::Entry> entries, int64_t n
   return absl::OkStatus();
 }
 
+absl::Status LibraftCore::ProposeBarrier(int64_t now_ms) {
+  Advance(now_ms);
+  if (!leads() || passive() || aside_since_ms_ || raft_transferee(&raft_) != 0) return NotLeader();
+  const std::vector<log::Entry> barrier = {
+      log::MakeControlEntry(log::EntryKind::kBarrier, "", last_index() + 1, term(), Offset(0), 0)};
+  StepEntries views(barrier, nullptr);
+  if (Submit(views) != 0) return NotLeader();
+  PollReads();
+  return absl::OkStatus();
+}
+
 absl::Status LibraftCore::CheckChange(const Configuration& to) const {
   const auto refuse = [](const auto&... why) {
     return absl::FailedPreconditionError(base::StrCat("membership change: ", why...));

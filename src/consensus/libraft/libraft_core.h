@@ -45,6 +45,7 @@ class LibraftCore final : public RaftCore {
   void OnCompacted(Index index, int64_t now_ms) override;
 
   absl::Status Propose(std::span<const log::Entry> entries, int64_t now_ms) override;
+  absl::Status ProposeBarrier(int64_t now_ms) override;
   absl::Status CheckProposable(size_t entries) const override;
   absl::Status ChangeConfiguration(const Configuration& to, int64_t now_ms) override;
   absl::Status Transfer(NodeId to, int64_t now_ms) override;

@@ -98,6 +98,9 @@ void GroupCommit::Schedule(std::shared_ptr<Source> source) {
 absl::Status GroupCommit::CheckSpace(const Member& member, uint64_t usable_bytes,
                                      const DiskReserve::Claim& claim) {
   const LogWork& work = member.work;
+  // A write that may use the reserve reveals a full disk, too. On an idle node, only the entries of
+  // a membership change may ever do that.
+  if (usable_bytes < kReservedFreeBytes) counters_.no_space = true;
   if (work.entries.empty() || work.keep_free_bytes == 0) return absl::OkStatus();
   // A write may end below its own limit, but not in the floor.
   const uint64_t needed_bytes = BytesOf(work) + std::min(work.keep_free_bytes, kLastReservedBytes);

@@ -182,6 +182,8 @@ class RaftCore {
   // term(). Errors, with nothing appended: UNAVAILABLE with reason NOT_LEADER; RESOURCE_EXHAUSTED
   // with OVERLOADED when max_uncommitted_entries is reached.
   virtual absl::Status Propose(std::span<const log::Entry> entries, int64_t now_ms) = 0;
+  // Appends an entry without content as leader. Errors: UNAVAILABLE with reason NOT_LEADER.
+  virtual absl::Status ProposeBarrier(int64_t now_ms) = 0;
   // The error with which Propose would refuse as many entries now.
   virtual absl::Status CheckProposable(size_t entries) const = 0;
   // Begins a membership change that differs in one member from the configuration in force. Errors:

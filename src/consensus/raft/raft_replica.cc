@@ -294,6 +294,7 @@ ReplicaStatus RaftReplica::Status() const {
   status.configuration_index = core_->configuration_index();
   status.configuration_committed = core_->configuration_committed();
   status.own_term_committed = core_->own_term_committed();
+  status.proof = CurrentProof();
   for (const Member& member : status.configuration.members()) {
     const auto match = core_->MatchIndex(member.node);
     if (!match) continue;

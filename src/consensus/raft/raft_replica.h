@@ -115,6 +115,10 @@ class RaftReplica final : public Replica,
   // As RaftCore::ChangeConfiguration and Transfer. The decision log gets the `reason`.
   absl::Status ChangeConfiguration(const Configuration& to);
   absl::Status Transfer(NodeId to, std::string_view reason = "an operator has asked for it");
+  // Appends an entry without content. Status then tells which members have synced it, until
+  // EndSyncProof, or until the members or the leader change. Errors: as RaftCore::ProposeBarrier.
+  absl::Status BeginSyncProof();
+  void EndSyncProof() { proof_entry_.reset(); }
   // kUnknown on any node but the leader.
   FollowerSync SyncOf(NodeId node) const;
   // Stands for election at once if there is no leader. A new group's preferred leader calls it.
@@ -190,6 +194,11 @@ class RaftReplica final : public Replica,
     base::Backoff pauses_ms{10'000, 300'000};
     int64_t until_ms = 0;
   };
+  struct ProofEntry {
+    Term term;
+    Index index;
+    int64_t appended_ms;
+  };
   struct DelayedStore {
     StoreEntries store;
     int64_t due_ns;
@@ -236,6 +245,7 @@ class RaftReplica final : public Replica,
   PeerOutbox& OutboxOf(NodeId node);
   void CloseOutboxes();
   FollowerStatus StatusOf(NodeId node, Index match) const;
+  std::optional<SyncProof> CurrentProof() const;
   NodeId BestSuccessor() const;
 
   // ---- raft_replica_backlog.cc ----
@@ -404,6 +414,7 @@ class RaftReplica final : public Replica,
   // Ordered by node, so that every run sends in the same order.
   std::map<NodeId, std::shared_ptr<PeerOutbox>> outboxes_;
   std::map<NodeId, Offer> offers_;  // in this term
+  std::optional<ProofEntry> proof_entry_;
   AppendTimes append_times_;
   bool commit_notice_ = false;  // a task that tells followers of the commit is posted
   bool publishes_later_ = false;

@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/status_macros.h"
 #include "base/strings.h"
 #include "consensus/peer/peer_outbox.h"
 #include "consensus/raft/raft_replica.h"
@@ -71,6 +72,30 @@ FollowerStatus RaftReplica::StatusOf(NodeId node, Index match) const {
           .lag_bytes = BytesAfter(match),
           .offered_lead = was_offered || has_handed_over,
           .loads_from_archive = outbox != outboxes_.end() && outbox->second->refers()};
+}
+
+absl::Status RaftReplica::BeginSyncProof() {
+  if (!Runs()) return failure_.ok() ? NotLeader() : failure_;
+  CAIRN_RETURN_IF_ERROR(core_->ProposeBarrier(NowMs()));
+  proof_entry_ = {.term = core_->term(), .index = core_->last_index(), .appended_ms = NowMs()};
+  Drain();
+  return absl::OkStatus();
+}
+
+std::optional<SyncProof> RaftReplica::CurrentProof() const {
+  const bool is_current = proof_entry_ && LeadsIn(proof_entry_->term) &&
+                          proof_entry_->index > core_->configuration_index();
+  if (!is_current) return std::nullopt;
+
+  SyncProof proof{.age_ms = NowMs() - proof_entry_->appended_ms, .synced = {}};
+  const Configuration configuration = core_->configuration();
+  for (const Member& member : configuration.members()) {
+    const Index synced = member.node == options_.self
+                             ? persisted_
+                             : core_->MatchIndex(member.node).value_or(Index());
+    if (synced >= proof_entry_->index) proof.synced.push_back(member.node);
+  }
+  return proof;
 }
 
 // The voter in sync with the most entries, preferably one that answers promptly; 0 if there is

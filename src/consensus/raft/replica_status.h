@@ -3,7 +3,9 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "base/types.h"
 #include "consensus/raft/configuration.h"
@@ -28,6 +30,12 @@ struct FollowerStatus {
   bool loads_from_archive = false;  // it was last sent a reference instead of entries
 };
 
+// The members that have synced the entry of RaftReplica::BeginSyncProof.
+struct SyncProof {
+  int64_t age_ms = 0;          // since the entry was appended
+  std::vector<NodeId> synced;  // the leader, too, once its own disk has it
+};
+
 // The state of a group, for operators and for the reconcile loop.
 struct ReplicaStatus {
   bool open = false;  // false: the disk failed; `trouble` says how
@@ -46,6 +54,7 @@ struct ReplicaStatus {
   bool own_term_committed = false;
   std::map<NodeId, Index> match;               // of the other members; on the leader
   std::map<NodeId, FollowerStatus> followers;  // likewise
+  std::optional<SyncProof> proof;              // absent: none is under way
 };
 
 }  // namespace cairn::consensus
