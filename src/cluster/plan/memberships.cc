@@ -1,11 +1,25 @@
 #include "cluster/plan/memberships.h"
 
+#include <algorithm>
+
 #include "base/strings.h"
+#include "cluster/plan/features.h"
+#include "cluster/plan/placement.h"
+#include "cluster/plan/voter_notes.h"
 
 namespace cairn::cluster {
 namespace {
 
 std::string Groups(size_t count) { return base::StrCat(count, count == 1 ? " group" : " groups"); }
+
+// A leader records each change of its voters first, so this needs no report of that leader. A
+// partition that has moved without a record has done so before 0.5, or awaits its recovery.
+bool IsProvenNoVoter(const Metadata& metadata, const PartitionInfo& partition, NodeId node) {
+  const bool are_voters_known = !partition.recorded.voters.empty() ||
+                                std::ranges::is_permutation(partition.initial, partition.replicas);
+  return are_voters_known && !Contains(partition.replicas, node) &&
+         !Contains(PossibleVotersOf(metadata, partition), node);
+}
 
 }  // namespace
 
@@ -13,6 +27,7 @@ Memberships MembershipsOf(const Metadata& metadata, const Observed& observed, No
   const auto unwanted = observed.unwanted_since_ms.find(node);
   const int64_t heard_ms =
       unwanted == observed.unwanted_since_ms.end() ? 0 : unwanted->second + kLeaderLearnsMs;
+  const bool records_voters = Has(metadata, feature::kOnlineRecovery);
   Memberships memberships;
   const auto check = [&](GroupId group) {
     const auto found = observed.groups.find(group);
@@ -21,6 +36,10 @@ Memberships MembershipsOf(const Metadata& metadata, const Observed& observed, No
                                                   : view.configuration.Contains(node);
     const bool sure = view.leader != NodeId() && view.may_change && view.reported_ms >= heard_ms;
     if (!member && sure) return;
+    const PartitionInfo* const partition = metadata.FindPartition(group);
+    const bool is_unrelated = !member && records_voters && partition != nullptr &&
+                              IsProvenNoVoter(metadata, *partition, node);
+    if (is_unrelated) return;
     if (memberships.none()) memberships.first = group;
     ++(member ? memberships.members : memberships.unsure);
   };

@@ -17,7 +17,7 @@ inline constexpr int64_t kLeaderLearnsMs = 1'000;
 
 struct Memberships {
   size_t members = 0;  // groups that have it; of group 0 only as a voter
-  size_t unsure = 0;   // groups whose leader has not said since then that they do without it
+  size_t unsure = 0;   // groups in which it may vote, and whose leader has not denied that
   GroupId first;       // one of them
 
   bool none() const { return members + unsure == 0; }
