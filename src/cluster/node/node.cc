@@ -384,7 +384,9 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
             joining_->GreetOthers();
             registration_->Poll();
             if (UsesTransactions(core_.metadata()->metadata)) RequireTransactions();
-          }});
+          },
+      .known_others = [this] { return core_.KnownOthers(); },
+      .duties = core_.duties});
   repair_service_->Start();
   MakeCompactor();
   // The metadata of the last run names the peers and the local replicas.

@@ -1,8 +1,9 @@
 // AnsweringNodes: the nodes that this node hears, itself or through a peer. Clients are sent only
 // to them.
 //
-// Clients call every listed node, and wait for dead ones. So silent nodes are left out. If this
-// node hears no majority, it may be cut off itself, and lists all nodes. Thread-safe.
+// Clients call every listed node, and wait for dead ones. So silent nodes are left out, and so are
+// those that cannot catch up with the metadata. If this node hears no majority, it may be cut off
+// itself, and lists the silent nodes, too. Thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -30,6 +31,7 @@ class AnsweringNodes {
     std::map<NodeId, NodeId> relays;  // for silent nodes that a peer hears: that peer
     std::vector<NodeId> missing_voters;
     std::shared_ptr<const Contacts> contacts = std::make_shared<Contacts>();
+    std::set<NodeId> lacking_metadata = {};  // they run, but serve no Kafka client
   };
   // `now_ms` is monotonic.
   void Update(Observation observation, int64_t now_ms) {
@@ -37,12 +39,14 @@ class AnsweringNodes {
     seen_ = std::move(observation);
     for (const NodeId node : seen_.heard) answered_ms_[node] = now_ms;
     for (const auto& [node, relay] : seen_.relays) answered_ms_[node] = now_ms;
+    for (const NodeId node : seen_.lacking_metadata) answered_ms_.erase(node);
     std::erase_if(answered_ms_,
                   [now_ms](const auto& last) { return now_ms - last.second > kRecentlyLostMs; });
   }
 
   bool Has(NodeId node) const {
     const base::MutexLock lock(mutex_);
+    if (seen_.lacking_metadata.contains(node)) return false;
     const bool hears_majority = seen_.heard.size() > seen_.members / 2;
     return !hears_majority || seen_.heard.contains(node) || seen_.relays.contains(node);
   }

@@ -18,6 +18,13 @@ NodeId Contacts::RelayFor(NodeId node) const {
   return {};
 }
 
+bool Contacts::LacksMetadata(NodeId node) const {
+  return std::ranges::any_of(reports, [node](const auto& report) {
+    const auto& nodes = report.second.lacking_metadata;
+    return nodes.has_value() && std::ranges::count(*nodes, node) > 0;
+  });
+}
+
 NodeId Contacts::ReportedController(Term least) const {
   NodeId controller;
   for (const auto& [sender, report] : reports) {

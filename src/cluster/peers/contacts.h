@@ -23,10 +23,15 @@ struct ContactReport {
   NodeId controller;                       // whom its replica of the metadata follows; 0: nobody
   Term term;                               // of that controller
   kafka::Tagged<bool> has_slow_disk = {};  // present only if true; see consensus::SlowDiskMark
+  // Those of `heard` that cannot catch up with the metadata, ascending. Present only if there are
+  // any.
+  kafka::Tagged<std::vector<NodeId>> lacking_metadata = {};
 
   friend bool operator==(const ContactReport& a, const ContactReport& b) {
     return a.heard == b.heard && a.controller == b.controller && a.term == b.term &&
-           a.has_slow_disk.value_or(false) == b.has_slow_disk.value_or(false);
+           a.has_slow_disk.value_or(false) == b.has_slow_disk.value_or(false) &&
+           a.lacking_metadata.value_or(std::vector<NodeId>()) ==
+               b.lacking_metadata.value_or(std::vector<NodeId>());
   }
 
   static void Fields(auto& self, auto& v) {
@@ -34,6 +39,7 @@ struct ContactReport {
     v("controller", self.controller);
     v("term", self.term);
     v("has_slow_disk", self.has_slow_disk, kafka::FieldRule().Tag(0));
+    v("lacking_metadata", self.lacking_metadata, kafka::FieldRule().Tag(1));
   }
 };
 
@@ -45,6 +51,8 @@ struct Contacts {
 
   // A node that hears `node`; 0: there is none.
   NodeId RelayFor(NodeId node) const;
+  // Whether a node that hears `node` says that it cannot catch up with the metadata.
+  bool LacksMetadata(NodeId node) const;
   // The controller of the highest term from `least` on that some node follows; 0: there is none.
   NodeId ReportedController(Term least) const;
   // False if `node` serves no clients yet, has a slow disk, or hears no majority of the voters.

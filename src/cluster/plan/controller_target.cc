@@ -5,6 +5,8 @@
 #include <string>
 #include <tuple>
 
+#include "cluster/plan/stop_check.h"
+
 namespace cairn::cluster {
 namespace {
 
@@ -51,10 +53,15 @@ class Chooser {
     const auto it = observed_.nodes.find(node);
     return it != observed_.nodes.end() && it->second.reachable;
   }
+  NodeState StateOf(const NodeInfo& node) const {
+    const bool has_lost_disk = observed_.HasLostDisk(node.id, metadata_.settings.grace_ms);
+    return node.state == NodeState::kActive && has_lost_disk ? NodeState::kDead : node.state;
+  }
   bool IsCandidate(const NodeInfo& node) const {
     const auto view = view_.members.find(node.id);
     const bool damaged = view != view_.members.end() && view->second.damaged;
     return node.state == NodeState::kActive && IsReachable(node.id) && !damaged &&
+           !observed_.Of(node.id).disk_failed_ms &&
            std::find(voters_.begin(), voters_.end(), node.id) == voters_.end();
   }
   int64_t RackUse(const std::string& rack) const {
@@ -66,7 +73,8 @@ class Chooser {
   void Keep(NodeState state) {
     for (const consensus::Member& member : view_.configuration.members()) {
       const NodeInfo* node = metadata_.FindNode(member.node);
-      if (member.role == consensus::MemberRole::kVoter && node != nullptr && node->state == state) {
+      if (member.role == consensus::MemberRole::kVoter && node != nullptr &&
+          StateOf(*node) == state) {
         voters_.push_back(member.node);
       }
     }
@@ -74,10 +82,11 @@ class Chooser {
 
   void Cut(size_t size) {
     if (voters_.size() <= size) return;
-    // Last, and so first to go: the silent, then the newest; never the leader.
-    std::stable_sort(voters_.begin(), voters_.end(), [&](NodeId a, NodeId b) {
-      return std::tuple(a != view_.leader, !IsReachable(a)) <
-             std::tuple(b != view_.leader, !IsReachable(b));
+    // Last, and so first to go: the silent, the impaired, the full, then the newest; never the
+    // leader.
+    std::ranges::stable_sort(voters_, {}, [this](NodeId node) {
+      return std::tuple(node != view_.leader, !IsReachable(node), view_.IsImpaired(node),
+                        observed_.Of(node).disk_trouble);
     });
     voters_.resize(size);
   }
@@ -120,6 +129,7 @@ class Chooser {
 GroupTarget ControllerTarget(const Metadata& metadata, const Observed& observed) {
   GroupTarget target;
   target.voters = Chooser(metadata, observed).Choose();
+  target.stopping = NodesWithStopLeases(metadata, observed.wall_ms);
   for (const auto& [id, node] : metadata.nodes) {
     const bool follows = node.state == NodeState::kActive || node.state == NodeState::kDraining;
     const bool votes =

@@ -44,6 +44,24 @@ TEST(ControllerTargetTest, OneMoreVoterIsNotTakenAlone) {
   EXPECT_EQ(Voters(metadata, observed), Ids({1}));
 }
 
+TEST(ControllerTargetTest, AVoterOnAFailedDiskIsReplacedAfterTheGraceTime) {
+  const Metadata metadata = TestCluster(5);
+  Observed observed = AllUp(metadata, {1, 2, 3});
+  observed.nodes[NodeId(2)].disk_failed_ms = metadata.settings.grace_ms - 1;
+  observed.nodes[NodeId(4)].disk_failed_ms = 0;
+  EXPECT_EQ(Voters(metadata, observed), Ids({1, 2, 3}));
+  observed.nodes[NodeId(2)].disk_failed_ms = metadata.settings.grace_ms;
+  EXPECT_EQ(Voters(metadata, observed), Ids({1, 3, 5}));
+}
+
+TEST(ControllerTargetTest, AnImpairedVoterIsTheFirstToLoseItsVote) {
+  const Metadata metadata = TestCluster(5);
+  Observed observed = AllUp(metadata, {1, 2, 3, 4, 5});
+  observed.groups[kControllerGroup].members[NodeId(2)] = {.reachable = true, .behind = true};
+  observed.nodes[NodeId(3)].disk_trouble = true;
+  EXPECT_EQ(Voters(metadata, observed), Ids({1, 4, 5}));
+}
+
 TEST(ControllerTargetTest, ASilentVoterStaysUntilItIsDeadAndReplaceable) {
   Metadata metadata = TestCluster(4);
   Observed observed = AllUp(metadata, {1, 2, 3});

@@ -42,6 +42,15 @@ std::string RackOf(const NodeInfo& node) {
 }
 
 void PartitionInfo::Retarget(std::vector<NodeId> nodes) {
+  if (!std::ranges::is_permutation(nodes, replicas)) {
+    const std::vector<NodeId>& voters = recorded.voters.empty() ? initial : recorded.voters;
+    const auto is_new = [&](NodeId node) {
+      return std::ranges::count(replicas, node) == 0 && std::ranges::count(voters, node) == 0 &&
+             std::ranges::count(recorded.changing, node) == 0;
+    };
+    replacement.is_known = nodes.size() >= replicas.size() && std::ranges::any_of(nodes, is_new);
+  }
+
   replicas = std::move(nodes);
   std::erase_if(founders, [this](NodeId node) { return std::ranges::count(replicas, node) == 0; });
 }

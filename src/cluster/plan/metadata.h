@@ -177,6 +177,15 @@ struct PartitionRecovery {
   friend bool operator==(const PartitionRecovery&, const PartitionRecovery&) = default;
 };
 
+// Whether a partition's last new set of replicas brought a new copy, and was no smaller. A node
+// that loads the partition from a snapshot does not know, and assumes that it did not. So it is
+// neither stored nor compared, and Apply never depends on it.
+struct Replacement {
+  bool is_known = false;
+
+  friend bool operator==(const Replacement& /*a*/, const Replacement& /*b*/) { return true; }
+};
+
 struct PartitionInfo {
   // Which nodes the leader of the group makes its voters, step by step. First: who should lead.
   std::vector<NodeId> replicas;
@@ -198,8 +207,9 @@ struct PartitionInfo {
   base::OffsetSpans gaps = {};
   // The end of the records that a restore has copied, or is copying (docs/adr/0077); 0: none.
   Offset restored_end = {};
+  Replacement replacement = {};
 
-  // Sets `replicas`, and keeps `founders` in step.
+  // Sets `replicas`, and keeps `founders` and `replacement` in step.
   void Retarget(std::vector<NodeId> nodes);
 
   static void Fields(auto& self, auto& v) {

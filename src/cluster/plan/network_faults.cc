@@ -4,6 +4,8 @@
 #include <optional>
 
 #include "base/strings.h"
+#include "cluster/plan/partition_totals.h"
+#include "cluster/plan/voter_notes.h"
 
 namespace cairn::cluster {
 namespace {
@@ -61,10 +63,12 @@ void NetworkFaults::LookAtPartition(GroupId group, const PartitionInfo& partitio
     const bool movable = std::ranges::any_of(usable, [&](NodeId node) {
       return std::find(replicas.begin(), replicas.end(), node) == replicas.end();
     });
+    const bool is_unproven = !leaderless && !AcceptsWrites(group);
     for (const NodeId node : replicas) {
       if (observed_.Hears(node)) continue;
       Loss& loss = losses_[node];
       ++loss.replicas;
+      if (is_unproven) ++loss.unproven;
       // A group without a leader cannot change its members.
       if (leaderless) {
         ++loss.leaderless;
@@ -84,6 +88,18 @@ void NetworkFaults::LookAtPartition(GroupId group, const PartitionInfo& partitio
     faults_.emplace(Ends{view->leader, node}, Link{.fault = LinkFault::kSilent,
                                                    .address = AddressOf(node, LinkFault::kSilent)});
   }
+}
+
+// The leader's last report may be older than the silence of a voter.
+bool NetworkFaults::AcceptsWrites(GroupId group) const {
+  const GroupView* const view = LiveViewOf(group, observed_, now_ms_);
+  if (view == nullptr || view->IsImpaired(view->leader)) return false;
+  const auto working = std::ranges::count_if(VotersOf(view->configuration), [&](NodeId node) {
+    const NodeObservation& seen = observed_.Of(node);
+    const bool runs = seen.reachable || seen.heard_by != NodeId();
+    return runs && !seen.disk_trouble && view->KeepsUp(node);
+  });
+  return static_cast<size_t>(working) > view->configuration.voter_count() / 2;
 }
 
 void NetworkFaults::AddReports() {

@@ -36,6 +36,7 @@ class NetworkFaults {
   struct Loss {
     size_t led_elsewhere = 0;  // it should lead them, and others do
     size_t leaderless = 0;     // most of their replicas are silent
+    size_t unproven = 0;       // the others that are not known to accept writes
     size_t replicas = 0;
     size_t movable = 0;  // another node could take the replica
   };
@@ -56,6 +57,7 @@ class NetworkFaults {
 
   void LookAtPartition(GroupId group, const PartitionInfo& partition,
                        const std::set<NodeId>& usable);
+  bool AcceptsWrites(GroupId group) const;
   void AddReports();
   std::string AddressOf(NodeId node, LinkFault fault) const;
   Wait Describe(const std::set<NodeId>& hubs, const Faults& faults) const;

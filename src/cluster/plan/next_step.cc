@@ -6,6 +6,7 @@
 
 #include "base/strings.h"
 #include "cluster/plan/placement.h"
+#include "cluster/plan/voter_notes.h"
 
 namespace cairn::cluster {
 namespace {
@@ -84,13 +85,38 @@ class Planner {
          who + " is behind");
   }
 
-  // Of a configuration to be: can it commit?
-  bool HasLiveMajority(const Configuration& to) const {
-    size_t live = 0;
-    for (const Member& member : to.members()) {
-      if (member.role == MemberRole::kVoter && IsLive(member.node)) ++live;
-    }
-    return live > to.voter_count() / 2;
+  // Whether a voter counts for the majority that a step must leave. Where full disks have stopped
+  // the writes already, a full one counts, so that a change can free space. The proof then decides.
+  bool Works(NodeId node) const {
+    if (target_.is_forced) return IsLive(node);
+    if (Contains(target_.stopping, node)) return false;
+    if (HasDiskTrouble(node)) return IsLive(node) && !MajorityHasSpace();
+    return ViewOf(node).keeps_up();
+  }
+  bool HasDiskTrouble(NodeId node) const {
+    return node == view_.leader ? LeaderHasDiskTrouble() : ViewOf(node).disk_trouble;
+  }
+  bool MajorityHasSpace() const {
+    const auto with_space = std::ranges::count_if(
+        VotersOf(now_), [this](NodeId node) { return !HasDiskTrouble(node); });
+    return static_cast<size_t>(with_space) > now_.voter_count() / 2;
+  }
+  std::vector<NodeId> Working(std::vector<NodeId> nodes) const {
+    std::erase_if(nodes, [this](NodeId node) { return !Works(node); });
+    return nodes;
+  }
+  bool HasWorkingMajority(const std::vector<NodeId>& voters) const {
+    return Working(voters).size() > voters.size() / 2;
+  }
+
+  // Why a node does not work, as the end of a sentence about it.
+  std::string_view FaultOf(NodeId node) const {
+    const MemberView view = ViewOf(node);
+    if (!view.reachable) return " does not answer";
+    if (view.damaged) return " is repairing its damaged log";
+    if (HasDiskTrouble(node)) return " has a full or failing disk";
+    if (Contains(target_.stopping, node)) return " has a stop lease";
+    return " is not in sync";
   }
 
   // Whether a new leader could commit. One that cannot would serve no reads, either.
@@ -131,48 +157,104 @@ class Planner {
     return std::nullopt;
   }
 
+  // An even number of voters tolerates no more failures than one voter fewer, and needs one more
+  // to work. So a healthy group that grows waits until it can pass through that state at once.
+  std::optional<NodeId> FindAwaitedVoter() const {
+    const std::vector<NodeId> voters = VotersOf(now_);
+    const bool grows = voters.size() % 2 == 1 && target_.voters.size() > voters.size();
+    const bool is_repair =
+        target_.is_recovering ||
+        std::ranges::any_of(voters, [this](NodeId node) { return view_.IsImpaired(node); });
+    if (!grows || is_repair) return std::nullopt;
+
+    const auto awaited = std::ranges::find_if(target_.voters, [this](NodeId node) {
+      return !now_.IsVoter(node) && !IsReadyToVote(node);
+    });
+    return awaited == target_.voters.end() ? std::nullopt : std::optional(*awaited);
+  }
+  bool IsReadyToVote(NodeId node) const {
+    return now_.Contains(node) && ViewOf(node).keeps_up() && !Contains(target_.stopping, node);
+  }
+
   std::optional<MembershipStep> Promote() {
     for (const NodeId node : target_.voters) {
       if (now_.RoleOf(node) != MemberRole::kStandby) continue;
       const MemberView view = ViewOf(node);
       const std::string who = "standby " + name_(node);
       const Configuration to = now_.With(node, MemberRole::kVoter);
+      const bool raises_quorum = to.voter_count() % 2 == 0;
       if (!view.reachable) {
         NoteSilent(node, who + " does not answer");
       } else if (view.damaged) {
         Note(who + " is repairing its damaged log");
       } else if (!view.keeps_up()) {
         NoteLag(who, view, "");
-      } else if (!HasLiveMajority(to)) {
+      } else if (!raises_quorum) {
+        return MembershipStep{Kind::kPromote, node, to};
+      } else if (const auto awaited = FindAwaitedVoter()) {
+        // The other faults of that node have their own notes.
+        if (Contains(target_.stopping, *awaited)) {
+          Note(base::StrCat(who, " has caught up, but ", name_(*awaited), FaultOf(*awaited)));
+        }
+      } else if (!HasWorkingMajority(VotersOf(to))) {
         Note(who + " has caught up, but adding it would leave too few live voters");
       } else {
-        return MembershipStep{Kind::kPromote, node, to};
+        return MembershipStep{Kind::kPromote, node, to, Working(VotersOf(to))};
       }
     }
     return std::nullopt;
   }
 
   std::optional<MembershipStep> DropVoter() {
-    std::vector<NodeId> extra;
-    for (const Member& member : now_.members()) {
-      const bool votes = member.role == MemberRole::kVoter;
-      if (votes && !Contains(target_.voters, member.node)) extra.push_back(member.node);
-    }
+    std::vector<NodeId> extra = VotersOf(now_);
+    std::erase_if(extra, [this](NodeId node) { return Contains(target_.voters, node); });
     if (extra.empty()) return std::nullopt;
-    // Dead ones first: that makes the group safer at once. The leader itself last.
-    std::stable_sort(extra.begin(), extra.end(), [&](NodeId a, NodeId b) {
-      return std::tuple(a == view_.leader, IsLive(a)) < std::tuple(b == view_.leader, IsLive(b));
+
+    // Those that do not work first: that makes the group safer at once. The leader itself last.
+    std::ranges::stable_sort(extra, {}, [this](NodeId node) {
+      const MemberView view = ViewOf(node);
+      return std::tuple(node == view_.leader, view.reachable, !view.lags(), Works(node),
+                        !view.lacks_proof);
     });
     const NodeId node = extra.front();
-    if (node == view_.leader) return HandOver();
     const bool follows_on = Contains(target_.standbys, node);
-    const Configuration to =
-        follows_on ? now_.With(node, MemberRole::kStandby) : now_.Without(node);
-    if (HasLiveMajority(to)) {
-      return MembershipStep{follows_on ? Kind::kDemote : Kind::kRemove, node, to};
+    MembershipStep step{follows_on ? Kind::kDemote : Kind::kRemove, node,
+                        follows_on ? now_.With(node, MemberRole::kStandby) : now_.Without(node)};
+    if (const auto blocker = FindBlocker(step.to)) {
+      if (wait_.waits_for.empty()) wait_.blocker = *blocker;
+      Note(base::StrCat("voter ", name_(node),
+                        " must be removed, but that would leave too few live voters: ",
+                        name_(*blocker), FaultOf(*blocker)));
+      return std::nullopt;
     }
-    Note(base::StrCat("voter ", name_(node),
-                      " must be removed, but that would leave too few live voters"));
+    if (node == view_.leader) return HandOver();
+    if (target_.is_forced) return step;
+
+    // A later handover would repeat the verification, or prolong the time with two voters.
+    const bool leaves_first = target_.deletes_copies || step.to.voter_count() == 2;
+    if (leaves_first && extra.back() == view_.leader) {
+      if (auto transfer = ChooseSuccessor(0)) return transfer;
+      if (!ViewOf(node).lags()) return HandOver();
+    }
+
+    step.witnesses = Working(VotersOf(step.to));
+    if (target_.deletes_copies) step.to_verify = Working(target_.voters);
+    return step;
+  }
+
+  // The node that makes the removal of a voter unsafe. The voters of the target must work, too, or
+  // the group would be weakened on its way to a target that it cannot reach.
+  std::optional<NodeId> FindBlocker(const Configuration& to) const {
+    if (target_.deletes_copies && !target_.is_forced) {
+      for (const NodeId node : target_.voters) {
+        // Its repair may need the copies that leave.
+        if (ViewOf(node).reachable && ViewOf(node).damaged) return node;
+      }
+    }
+    for (const std::vector<NodeId>& voters : {target_.voters, VotersOf(to)}) {
+      if (HasWorkingMajority(voters)) continue;
+      return *std::ranges::find_if(voters, [this](NodeId node) { return !Works(node); });
+    }
     return std::nullopt;
   }
 
@@ -267,8 +349,11 @@ class Planner {
 }  // namespace
 
 GroupTarget TargetOf(const PartitionInfo& partition) {
-  return {
-      .voters = partition.replicas, .standbys = {}, .preferred_leader = partition.replicas.front()};
+  return {.voters = partition.replicas,
+          .standbys = {},
+          .preferred_leader = partition.replicas.front(),
+          .deletes_copies = !partition.replacement.is_known,
+          .is_recovering = partition.recovery != PartitionRecovery()};
 }
 
 StepPlan NextStep(const GroupView& view, const GroupTarget& target, const NodeNamer& name) {

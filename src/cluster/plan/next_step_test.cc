@@ -134,14 +134,103 @@ TEST(NextStepTest, NeverLeavesFewerThanALiveMajority) {
   GroupView view = Group({1, 2, 3});
   view.members[NodeId(3)].reachable = false;
   EXPECT_EQ(Next(view, Target({1, 3})),
-            "waits: voter node 2 must be removed, but that would leave too few live voters");
+            "waits: voter node 2 must be removed, but that would leave too few live voters: node 3 "
+            "does not answer");
   view.members[NodeId(3)] = {.reachable = true, .lag_entries = 0, .damaged = true};
   EXPECT_EQ(Next(view, Target({1, 3})),
-            "waits: voter node 2 must be removed, but that would leave too few live voters");
+            "waits: voter node 2 must be removed, but that would leave too few live voters: node 3 "
+            "is repairing its damaged log");
   view = Group({1, 2, 3}, {4});
   view.members[NodeId(2)].reachable = view.members[NodeId(3)].reachable = false;
   EXPECT_EQ(Next(view, Target({1, 2, 3, 4})),
             "waits: standby node 4 has caught up, but adding it would leave too few live voters");
+}
+
+TEST(NextStepTest, AVoterThatAnswersButDoesNotWorkLeavesFirstAndCountsForNothing) {
+  for (const auto fault : {&MemberView::behind, &MemberView::disk_trouble, &MemberView::damaged}) {
+    GroupView view = Group({1, 2, 3});
+    view.members[NodeId(3)].*fault = true;
+    EXPECT_EQ(Next(view, Target({1})), "remove 3: 1 2");
+    const StepPlan plan = NextStep(view, Target({1, 3}));
+    EXPECT_FALSE(plan.step.has_value());
+    EXPECT_EQ(plan.blocker, NodeId(3));
+  }
+}
+
+TEST(NextStepTest, AVoterThatHasMissedTheFreshEntryLeavesFirst) {
+  GroupView view = Group({1, 2, 3});
+  view.members[NodeId(3)].lacks_proof = true;
+  EXPECT_EQ(Next(view, Target({1})), "remove 3: 1 2");
+}
+
+TEST(NextStepTest, ANodeWithAStopLeaseCountsAsStopped) {
+  GroupTarget target = Target({1, 3});
+  target.stopping = Ids({3});
+  EXPECT_THAT(Next(Group({1, 2, 3}), target), testing::EndsWith("node 3 has a stop lease"));
+  target.voters = Ids({1});
+  EXPECT_EQ(Next(Group({1, 2, 3}), target), "remove 3: 1 2");
+}
+
+TEST(NextStepTest, KeepsItsVotersWhileTheTargetHasNoWorkingMajority) {
+  GroupView view = Group({1, 2, 3, 4, 5});
+  view.members[NodeId(5)].reachable = false;
+  EXPECT_THAT(Next(view, Target({1, 5})), testing::EndsWith("node 5 does not answer"));
+}
+
+TEST(NextStepTest, FullVotersCountOnceMostAreFull) {
+  GroupView view = Group({1, 2, 3});
+  for (const NodeId node : Ids({1, 2, 3})) view.members[node].disk_trouble = true;
+  EXPECT_EQ(Next(view, Target({1, 2})), "remove 3: 1 2");
+}
+
+TEST(NextStepTest, StepsThatMayCostAMajorityNameTheirWitnesses) {
+  GroupView view = Group({1, 2, 3, 4});
+  view.members[NodeId(2)].behind = true;
+  EXPECT_EQ(NextStep(view, Target({1, 2, 4})).step->witnesses, Ids({1, 4}));
+  EXPECT_EQ(NextStep(Group({1}, {2}), Target({1, 2})).step->witnesses, Ids({1, 2}));
+  EXPECT_EQ(NextStep(Group({1, 2}, {3}), Target({1, 2, 3})).step->witnesses, Ids({}));
+}
+
+TEST(NextStepTest, ARecoveryNeedsNoEvidence) {
+  GroupView view = Group({1, 2});
+  view.members[NodeId(1)].disk_trouble = true;
+  GroupTarget target = Target({1});
+  target.deletes_copies = target.is_forced = true;
+  const MembershipStep step = NextStep(view, target).step.value();
+  EXPECT_EQ(step.kind, Kind::kRemove);
+  EXPECT_TRUE(step.witnesses.empty() && step.to_verify.empty());
+}
+
+TEST(NextStepTest, CopiesAreDeletedOnlyBesideVerifiedAndRepairedOnes) {
+  GroupView view = Group({1, 2, 3, 4, 5});
+  GroupTarget target = Target({1, 2, 3});
+  EXPECT_EQ(NextStep(view, target).step->to_verify, Ids({}));
+  target.deletes_copies = true;
+  EXPECT_EQ(NextStep(view, target).step->to_verify, Ids({1, 2, 3}));
+  view.members[NodeId(3)].damaged = true;
+  EXPECT_THAT(Next(view, target), testing::EndsWith("node 3 is repairing its damaged log"));
+}
+
+TEST(NextStepTest, APlannedIncreasePromotesOnlyWhenAllNewVotersHaveCaughtUp) {
+  GroupView view = Group({1}, {2, 3});
+  view.members[NodeId(3)].reachable = false;
+  GroupTarget target = Target({1, 2, 3});
+  EXPECT_EQ(Next(view, target), "waits: standby node 3 does not answer");
+  target.is_recovering = true;
+  EXPECT_EQ(Next(view, target), "promote 2: 1 2 3(standby)");
+  EXPECT_EQ(Next(Group({1}, {2, 3}), Target({1, 2, 3})), "promote 2: 1 2 3(standby)");
+}
+
+TEST(NextStepTest, ARepairDoesNotWaitForAllNewVoters) {
+  GroupView view = Group({1, 2, 3}, {4, 5});
+  view.members[NodeId(5)].behind = true;
+  EXPECT_THAT(Next(view, Target({1, 2, 3, 4, 5})), testing::StartsWith("waits: standby node 5"));
+  view.members[NodeId(3)].reachable = false;
+  EXPECT_EQ(Next(view, Target({1, 2, 3, 4, 5})), "promote 4: 1 2 3 4 5(standby)");
+}
+
+TEST(NextStepTest, ALeaderThatLeavesHandsOverBeforeTwoVotersRemain) {
+  EXPECT_EQ(Next(Group({1, 2, 3}), Target({3})), "transfer 3: 1 2 3");
 }
 
 TEST(NextStepTest, ALeaderHandsOverBeforeItGoes) {
@@ -150,7 +239,7 @@ TEST(NextStepTest, ALeaderHandsOverBeforeItGoes) {
   view.members[NodeId(4)].behind = true;
   view.members[NodeId(2)].lag_entries = 3;
   EXPECT_EQ(Next(view, Target({4, 2, 3})), "transfer 3: 1 2 3 4");
-  view.members[NodeId(2)].lag_entries = view.members[NodeId(3)].lag_entries = std::nullopt;
+  view.members[NodeId(2)].unfit_to_lead = view.members[NodeId(3)].unfit_to_lead = true;
   EXPECT_EQ(Next(view, Target({4, 2, 3})),
             "waits: leader node 1 must be removed, but no other voter has caught up to take over");
 }

@@ -43,6 +43,8 @@ struct MemberView {
   // of the voters. Only the leader knows that, too.
   bool unfit_to_lead = false;
   bool loads_from_archive = false;  // the leader last sent it a reference instead of entries
+  // It has not synced the entry with which the leader tests its members. Only the leader knows.
+  bool lacks_proof = false;
 
   // The only test for "in sync" (docs/adr/0037).
   bool keeps_up() const {
@@ -68,6 +70,13 @@ struct GroupView {
   bool KeepsUp(NodeId node) const {
     const auto member = members.find(node);
     return node == leader || (member != members.end() && member->second.keeps_up());
+  }
+  // Whether the node is known to be silent, behind, damaged, or on a full or failing disk.
+  bool IsImpaired(NodeId node) const {
+    const auto member = members.find(node);
+    if (member == members.end()) return false;
+    return node == leader ? member->second.damaged || member->second.disk_trouble
+                          : member->second.lags();
   }
 };
 
@@ -112,6 +121,9 @@ struct NodeObservation {
   std::optional<int64_t> slow_ms = {};
   bool syncs_slowly = false;      // it counts as slow, and has not improved
   bool limits_bulk_work = false;  // copies wait for its bulk budget
+  // For how long its disk has taken no write at all. Absent: it takes some, or is only full.
+  std::optional<int64_t> disk_failed_ms = {};
+  NodeId heard_by = {};  // of a node that the controller does not hear: a node that does
 };
 
 struct Observed {
@@ -138,6 +150,10 @@ struct Observed {
   }
   // Whether the controller hears the node.
   bool Hears(NodeId node) const { return Of(node).reachable; }
+  // Whether the node runs on a disk that has failed for the grace time. It then counts as dead.
+  bool HasLostDisk(NodeId node, int64_t grace_ms) const {
+    return Of(node).disk_failed_ms.value_or(-1) >= grace_ms;
+  }
   // What is known of a group now; null: nothing that is fresh.
   const GroupView* FreshViewOf(GroupId group, int64_t now_ms) const {
     const auto it = groups.find(group);

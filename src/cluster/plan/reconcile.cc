@@ -15,7 +15,8 @@ std::set<NodeId> NodesThatTakeReplicas(const Metadata& metadata, const Observed&
   std::set<NodeId> nodes;
   for (const auto& [id, node] : metadata.nodes) {
     const bool active = node.state == NodeState::kActive && node.fence == Fence::kNone;
-    if (active && observed.Hears(id)) nodes.insert(id);
+    const bool has_disk = !observed.HasLostDisk(id, metadata.settings.grace_ms);
+    if (active && has_disk && observed.Hears(id)) nodes.insert(id);
   }
   return nodes;
 }

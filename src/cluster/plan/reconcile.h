@@ -7,8 +7,8 @@
 //
 // It only says where replicas should be (SetReplicas); the leaders of the groups bring that about
 // (NextStep). A partition gets a new target only while its leader reports, and while its group is
-// what the last target said: one change of a partition at a time. The exception is a target that
-// can no longer be reached because a node in it died.
+// what the last target said: one change of a partition at a time. The exceptions are a target that
+// cannot be reached because a node in it does not work, and a change that was taken back.
 #pragma once
 
 #include <cstdint>

@@ -77,6 +77,7 @@ class NodeReconciler {
           round_.waits.Note(
               text, base::StrCat("can send to the cluster, but cannot be reached: ", trouble));
         }
+        NoteFailedDisk(node, text);
         break;
       case NodeState::kDead:
         if (lost || metadata_.FindNodeByName(node.description.name) != nullptr) {
@@ -97,19 +98,47 @@ class NodeReconciler {
   void CheckSilentNode(const NodeInfo& node, const std::string& text) {
     const int64_t silent_ms = round_.SilentMs(node.id);
     const std::string trouble = TroubleWith(node.id);
-    const std::string silence =
-        base::StrCat("has not answered for ", silent_ms / 1000, " s", GossipSays(node.id), "; ",
-                     trouble, trouble.empty() ? "" : "; ", LossOf(node.id));
+    const std::string line =
+        observed_.Of(node.id).heard_by != NodeId()
+            ? DescribeBrokenLink(node, silent_ms)
+            : base::StrCat("has not answered for ", silent_ms / 1000, " s", GossipSays(node.id),
+                           "; ", trouble, trouble.empty() ? "" : "; ", LossOf(node.id),
+                           WhatHelps(node.id, silent_ms));
     if (silent_ms < metadata_.settings.grace_ms) {
-      round_.waits.Note(text, silence + WhatHelps(node.id, silent_ms));
+      round_.waits.Note(text, line);
     } else if (MostAreSilent()) {
-      round_.waits.Note(
-          text, silence + WhatHelps(node.id, silent_ms) +
-                    "; most nodes do not answer, which suggests a network partition: no replicas "
-                    "are moved until more of them do");
+      round_.waits.Note(text, line +
+                                  "; most nodes do not answer, which suggests a network partition: "
+                                  "no replicas are moved until more of them do");
     } else {
       round_.plan.commands.emplace_back(SetNodeState{node.id, NodeState::kDead, observed_.wall_ms});
     }
+  }
+
+  // The node runs. After a restart it could not catch up with the metadata.
+  std::string DescribeBrokenLink(const NodeInfo& node, int64_t silent_ms) const {
+    const auto own = observed_.groups.find(kControllerGroup);
+    const std::string controller =
+        own == observed_.groups.end()
+            ? "the controller"
+            : "the controller, " + metadata_.NodeText(own->second.leader) + ",";
+    const std::string trouble = TroubleWith(node.id);
+    return base::StrCat(
+        "is cut off from ", controller, " for ", silent_ms / 1000, " s, but ",
+        metadata_.NodeText(observed_.Of(node.id).heard_by), " hears it; ", trouble,
+        trouble.empty() ? "" : "; ", "repair the link between the controller and ",
+        node.description.rpc_address,
+        ", and stop no node until then; it serves no Kafka client if it starts without that link");
+  }
+
+  // The node itself reports the fault.
+  void NoteFailedDisk(const NodeInfo& node, const std::string& text) {
+    if (!observed_.Of(node.id).disk_failed_ms || round_.HasLostDisk(node.id)) return;
+    if (metadata_.ReplicasOn(node.id) == 0) return;
+    round_.waits.Note(
+        text,
+        base::StrCat("unless its disk recovers, its replicas are rebuilt after ",
+                     metadata_.settings.grace_ms / 1000, " s, where other nodes can take them"));
   }
 
   // What its silence means for clients; "" when it holds nothing.
@@ -119,6 +148,9 @@ class NodeReconciler {
       return base::StrCat(Plural(loss.leaderless, "partition"),
                           loss.leaderless == 1 ? " has no leader and cannot accept writes; "
                                                : " have no leader and cannot accept writes; ");
+    }
+    if (loss.unproven > 0) {
+      return base::StrCat(Plural(loss.unproven, "partition"), " may be unable to accept writes; ");
     }
     if (loss.led_elsewhere > 0) {
       return base::StrCat(Plural(loss.led_elsewhere, "partition"),
@@ -135,7 +167,7 @@ class NodeReconciler {
       advice +=
           base::StrCat(", or ", Plural(loss.movable, "replica"), loss.movable == 1 ? " is" : " are",
                        " rebuilt on other nodes after ", metadata_.settings.grace_ms / 1000, " s");
-      if (loss.leaderless == 0) {
+      if (loss.leaderless + loss.unproven == 0) {
         advice += base::StrCat("; if it will not return, `cairn cluster drain ",
                                NodeArgument(metadata_, node), "` rebuilds ",
                                loss.movable == 1 ? "it" : "them", " now");

@@ -13,6 +13,7 @@
 #include "cluster/plan/next_step.h"
 #include "cluster/plan/placement.h"
 #include "cluster/plan/reconcile_round.h"
+#include "cluster/plan/stop_check.h"
 #include "cluster/plan/voter_notes.h"
 
 namespace cairn::cluster {
@@ -42,7 +43,7 @@ class ReplicaReconciler {
   struct Change {
     Need need;
     GroupId group;
-    NodeId node;  // the replica that leaves; 0: one comes in addition
+    NodeId node;  // the replica that is replaced; 0: their number changes
   };
 
   // "; N of its M replicas are damaged …", when that is why there is no leader.
@@ -72,9 +73,12 @@ class ReplicaReconciler {
 
   // "; …", when the partition has no quorum among the nodes that answer.
   std::string HowToRecover(const PartitionInfo& partition) const {
-    const auto heard = static_cast<size_t>(std::ranges::count_if(
-        partition.replicas, [this](NodeId node) { return round_.IsReachable(node); }));
-    if (2 * heard > partition.replicas.size()) return "";
+    // A restart does not help a node behind a broken link.
+    const auto runs = [this](NodeId node) {
+      return round_.IsReachable(node) || observed_.Of(node).heard_by != NodeId();
+    };
+    const auto running = static_cast<size_t>(std::ranges::count_if(partition.replicas, runs));
+    if (2 * running > partition.replicas.size()) return "";
     return "; restart them; if they are permanently lost: cairn cluster accept-loss --help";
   }
 
@@ -105,6 +109,9 @@ class ReplicaReconciler {
       if (!told) round_.waits.NoteGroup(group, next.waits_for, next.cause);
     } else if (!next.waits_for.empty()) {
       round_.waits.NoteGroup(group, next.waits_for, next.cause);
+    } else if (next.step && !next.step->to_verify.empty()) {
+      round_.waits.NoteGroup(
+          group, "its membership is changing: the replicas that remain are being verified");
     } else if (next.step && next.step->kind != MembershipStep::Kind::kTransfer) {
       round_.waits.NoteGroup(group, "its membership is changing");
     }
@@ -148,7 +155,8 @@ class ReplicaReconciler {
           base::StrCat("no leader has reported", NameSilent(partition), HowToRecover(partition),
                        TooManyDamaged(group, partition.replicas.size())));
     }
-    const GroupTarget target = TargetOf(partition);
+    GroupTarget target = TargetOf(partition);
+    target.stopping = stopping_;
     const StepPlan next = NextStep(*view, target, metadata_.node_namer());
     const bool settled = IsSettled(view->configuration, target);
     NoteNext(group, next, settled);
@@ -164,6 +172,8 @@ class ReplicaReconciler {
         if (IsLarge(group)) ++result_.copies[node];
       }
       Redirect(group, partition, *view);
+      if (!round_.changed.contains(group)) FollowFactor(topic, group, partition, *view);
+      if (!round_.changed.contains(group)) ChooseAgain(group, partition, *view, next.blocker);
       return;
     }
     result_.settled.insert(group);
@@ -171,10 +181,10 @@ class ReplicaReconciler {
         partition.recorded.voters != VotersOf(view->configuration)) {
       round_.waits.NoteGroup(group, "its leader has not recorded its voters yet");
     }
-    // The silent first: while they vote, the group survives less.
+    // The dead first: while they vote, the group survives less.
     auto leaving =
         std::find_if(partition.replicas.begin(), partition.replicas.end(),
-                     [&](NodeId node) { return round_.MustGo(node) && !round_.IsReachable(node); });
+                     [&](NodeId node) { return round_.MustGo(node) && !round_.IsAlive(node); });
     if (leaving == partition.replicas.end()) {
       leaving = std::find_if(partition.replicas.begin(), partition.replicas.end(),
                              [&](NodeId node) { return round_.MustGo(node); });
@@ -182,13 +192,13 @@ class ReplicaReconciler {
     const auto size = static_cast<int32_t>(partition.replicas.size());
     const int32_t factor = metadata_.ReplicationFactor(topic);
     if (leaving != partition.replicas.end()) {
-      const bool drains = metadata_.nodes.at(*leaving).state == NodeState::kDraining &&
-                          round_.IsReachable(*leaving);
+      const bool drains =
+          metadata_.nodes.at(*leaving).state == NodeState::kDraining && round_.IsAlive(*leaving);
       changes_.push_back({drains ? Need::kDrain : Need::kReplaceDead, group, *leaving});
     } else if (size < factor) {
       changes_.push_back({Need::kGrow, group, NodeId()});
     } else if (size > factor) {
-      changes_.push_back({Need::kShrink, group, LeastNeeded(partition, *view)});
+      changes_.push_back({Need::kShrink, group, NodeId()});
     }
   }
 
@@ -197,19 +207,21 @@ class ReplicaReconciler {
     const auto size = observed_.log_bytes.find(group);
     return size != observed_.log_bytes.end() && size->second >= kSmallLogBytes;
   }
-  // Counts the copy for the node that is new in `replicas`. False when that node is busy: the move
-  // waits for it, because another node would be a worse place permanently.
-  bool AdmitCopy(GroupId group, const PartitionInfo& partition,
-                 const std::vector<NodeId>& replicas) {
-    const auto added = std::ranges::find_if(
-        replicas, [&](NodeId node) { return !Contains(partition.replicas, node); });
-    if (added == replicas.end() || !IsLarge(group)) return true;
-    if (result_.copies[*added] < kMaxCopiesPerNode) {
-      ++result_.copies[*added];
-      return true;
+  // Counts the copies for the nodes that are new in `replicas`. False when one of them is busy: the
+  // move waits for it, because another node would be a worse place permanently.
+  bool AdmitCopies(GroupId group, const PartitionInfo& partition, std::vector<NodeId> replicas) {
+    if (!IsLarge(group)) return true;
+    std::erase_if(replicas, [&](NodeId node) { return Contains(partition.replicas, node); });
+    const bool is_admitted = std::ranges::all_of(
+        replicas, [this](NodeId node) { return result_.copies[node] < kMaxCopiesPerNode; });
+    for (const NodeId node : replicas) {
+      if (is_admitted) {
+        ++result_.copies[node];
+      } else {
+        round_.Space().Remove(node, CopyBytes(group));
+      }
     }
-    round_.Space().Remove(*added, CopyBytes(group));
-    return false;
+    return is_admitted;
   }
   // Usable nodes outside `others` whose disks have no room for a copy.
   std::set<NodeId> FullFor(GroupId group, const std::vector<NodeId>& others) {
@@ -260,14 +272,14 @@ class ReplicaReconciler {
     }
     std::optional<std::vector<NodeId>> replicas;
     if (change.need == Need::kShrink) {
-      replicas = Without(partition.replicas, change.node);
+      replicas = Shrunk(topic, partition, *round_.ViewOf(change.group));
     } else if (change.need == Need::kGrow) {
       replicas = Grown(topic, change.group, partition);
     } else {
       replicas = Replaced(topic, change.group, partition, change.node);
     }
     if (!replicas.has_value()) return;
-    if (!AdmitCopy(change.group, partition, *replicas)) {
+    if (!AdmitCopies(change.group, partition, *replicas)) {
       ++result_.deferred;
       return;
     }
@@ -278,18 +290,33 @@ class ReplicaReconciler {
                                                   : MoveReason::kFactor);
   }
 
+  size_t FactorOf(const Topic& topic) const {
+    return static_cast<size_t>(metadata_.ReplicationFactor(topic));
+  }
+
+  // Adds all missing replicas at once, so that the group need not rest at an even number of voters.
   std::optional<std::vector<NodeId>> Grown(const Topic& topic, GroupId group,
                                            const PartitionInfo& partition) {
-    const auto node = ChooseFor(topic, group, partition.replicas);
-    if (!node.has_value()) {
-      NoteNoNode(
-          group, partition.replicas,
-          base::StrCat("has replication factor ", metadata_.ReplicationFactor(topic), " but"),
-          base::StrCat(" the cluster has ", Plural(round_.usable.size(), "node"), " to hold it"));
-      return std::nullopt;
+    std::vector<NodeId> replicas = partition.replicas;
+    while (replicas.size() < FactorOf(topic)) {
+      const auto node = ChooseFor(topic, group, replicas);
+      if (!node.has_value()) break;
+      replicas.push_back(*node);
     }
-    auto replicas = partition.replicas;
-    replicas.push_back(*node);
+    if (replicas != partition.replicas) return replicas;
+
+    NoteNoNode(
+        group, partition.replicas,
+        base::StrCat("has replication factor ", metadata_.ReplicationFactor(topic), " but"),
+        base::StrCat(" the cluster has ", Plural(round_.usable.size(), "node"), " to hold it"));
+    return std::nullopt;
+  }
+
+  // Removes all surplus replicas at once, for the same reason.
+  std::vector<NodeId> Shrunk(const Topic& topic, const PartitionInfo& partition,
+                             const GroupView& view) {
+    std::vector<NodeId> replicas = partition.replicas;
+    while (replicas.size() > FactorOf(topic)) std::erase(replicas, LeastNeeded(replicas, view));
     return replicas;
   }
 
@@ -304,9 +331,12 @@ class ReplicaReconciler {
       std::replace(replicas.begin(), replicas.end(), node, *by);
       return replicas;
     }
+    const NodeState state = metadata_.nodes.at(node).state;
+    const std::string cause = state == NodeState::kActive
+                                  ? "whose disk has failed"
+                                  : base::StrCat("which is ", ToString(state));
     NoteNoNode(group, others,
-               base::StrCat("should leave ", metadata_.NodeText(node), ", which is ",
-                            ToString(metadata_.nodes.at(node).state), ", but"),
+               base::StrCat("should leave ", metadata_.NodeText(node), ", ", cause, ", but"),
                " there is no other node to hold its replica");
     return std::nullopt;
   }
@@ -317,7 +347,7 @@ class ReplicaReconciler {
     const Topic& topic = metadata_.topics.at(TopicOf(group));
     for (const NodeId node : partition.replicas) {
       const bool votes = view.configuration.IsVoter(node);
-      if (!round_.MustGo(node) || (votes && round_.IsReachable(node))) continue;
+      if (!round_.MustGo(node) || (votes && round_.IsAlive(node))) continue;
       auto replicas = votes ? Kept(partition, node, view) : std::nullopt;
       if (!replicas.has_value()) replicas = Replaced(topic, group, partition, node);
       if (replicas.has_value()) round_.Move(group, *std::move(replicas), MoveReason::kRepair);
@@ -328,16 +358,58 @@ class ReplicaReconciler {
   // In the place of `node` a voter that was to go: nothing needs to be copied.
   std::optional<std::vector<NodeId>> Kept(const PartitionInfo& partition, NodeId node,
                                           const GroupView& view) const {
-    for (const consensus::Member& member : view.configuration.members()) {
-      const bool stays = member.role == consensus::MemberRole::kVoter &&
-                         round_.usable.contains(member.node) &&
-                         !Contains(partition.replicas, member.node);
-      if (!stays) continue;
-      auto replicas = partition.replicas;
-      std::replace(replicas.begin(), replicas.end(), node, member.node);
-      return replicas;
+    const std::vector<NodeId> voters = VotersToKeep(partition, view);
+    if (voters.empty() || !round_.usable.contains(voters.front())) return std::nullopt;
+    auto replicas = partition.replicas;
+    std::ranges::replace(replicas, node, voters.front());
+    return replicas;
+  }
+
+  // The voters that are leaving although their nodes may hold replicas, the healthy ones first.
+  std::vector<NodeId> VotersToKeep(const PartitionInfo& partition, const GroupView& view) const {
+    std::vector<NodeId> voters = VotersOf(view.configuration);
+    std::erase_if(voters, [&](NodeId node) {
+      return Contains(partition.replicas, node) || round_.MustGo(node);
+    });
+    std::ranges::stable_sort(voters, {}, [&](NodeId node) {
+      return std::pair(!round_.usable.contains(node), view.IsImpaired(node));
+    });
+    return voters;
+  }
+
+  // An increase or a decrease may wait for long, so an operator must be able to take it back.
+  void FollowFactor(const Topic& topic, GroupId group, const PartitionInfo& partition,
+                    const GroupView& view) {
+    const std::vector<NodeId> voters = VotersOf(view.configuration);
+    const auto votes = [&](NodeId node) { return Contains(voters, node); };
+    const auto stays = [&](NodeId node) { return Contains(partition.replicas, node); };
+    // The leader may have taken a step since, but it reaches any target from there.
+    std::vector<NodeId> replicas = partition.replicas;
+    if (std::ranges::all_of(voters, stays)) {
+      replicas = Shrunk(topic, partition, view);
+    } else if (std::ranges::all_of(replicas, votes)) {
+      for (const NodeId node : VotersToKeep(partition, view)) {
+        if (replicas.size() < FactorOf(topic)) replicas.push_back(node);
+      }
     }
-    return std::nullopt;
+    if (replicas != partition.replicas) round_.Move(group, replicas, MoveReason::kFactor);
+  }
+
+  // The controller has chosen to keep `blocker`, which has turned out not to work. It leaves in the
+  // place of a healthy voter, unless the target is an operator's.
+  void ChooseAgain(GroupId group, const PartitionInfo& partition, const GroupView& view,
+                   NodeId blocker) {
+    if (!Contains(partition.replicas, blocker) || !view.IsImpaired(blocker)) return;
+    const auto move = observed_.moves.find(group);
+    const bool is_explicit = move == observed_.moves.end()
+                                 ? partition.pinned_ms != 0
+                                 : move->second.reason == MoveReason::kOperator;
+    const std::vector<NodeId> voters = VotersToKeep(partition, view);
+    if (is_explicit || voters.empty() || view.IsImpaired(voters.front())) return;
+
+    if (auto replicas = Kept(partition, blocker, view)) {
+      round_.Move(group, *std::move(replicas), MoveReason::kRepair);
+    }
   }
 
   // Metadata::ReplicasOn visits every partition, so each node is counted once in a round.
@@ -347,18 +419,18 @@ class ReplicaReconciler {
     return count->second;
   }
 
-  // Of more replicas than wanted: a silent one, else one of the most crowded rack, else that of the
-  // fullest node; not the leader.
-  NodeId LeastNeeded(const PartitionInfo& partition, const GroupView& view) {
+  // Of more replicas than wanted: one that must go, else one that does not vote yet, a silent one,
+  // an impaired one, one of the most crowded rack, or that of the fullest node; not the leader.
+  NodeId LeastNeeded(const std::vector<NodeId>& replicas, const GroupView& view) {
     const auto cost = [&](NodeId node) {
       const std::string rack = RackOf(metadata_.nodes.at(node));
-      const auto in_rack = std::ranges::count_if(partition.replicas, [&](NodeId other) {
-        return RackOf(metadata_.nodes.at(other)) == rack;
-      });
-      return std::tuple(!round_.IsReachable(node), in_rack, node != view.leader,
-                        node != partition.replicas.front(), ReplicasOn(node));
+      const auto in_rack = std::ranges::count_if(
+          replicas, [&](NodeId other) { return RackOf(metadata_.nodes.at(other)) == rack; });
+      return std::tuple(round_.MustGo(node), !view.configuration.IsVoter(node),
+                        !round_.IsReachable(node), view.IsImpaired(node), in_rack,
+                        node != view.leader, node != replicas.front(), ReplicasOn(node));
     };
-    const NodeId node = *std::ranges::max_element(partition.replicas, {}, cost);
+    const NodeId node = *std::ranges::max_element(replicas, {}, cost);
     --replica_counts_[node];
     return node;
   }
@@ -366,6 +438,7 @@ class ReplicaReconciler {
   ReconcileRound& round_;
   const Metadata& metadata_ = round_.metadata;
   const Observed& observed_ = round_.observed;
+  const std::vector<NodeId> stopping_ = NodesWithStopLeases(metadata_, observed_.wall_ms);
   Placement placement_{metadata_, round_.usable, observed_};
   ReplicaChanges result_;
   std::vector<Change> changes_;

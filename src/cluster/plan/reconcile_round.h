@@ -32,8 +32,11 @@ struct ReconcileRound {
   bool IsReachable(NodeId node) const { return observed.Hears(node); }
   bool MustGo(NodeId id) const {
     const NodeInfo* node = metadata.FindNode(id);
-    return node == nullptr || node->state != NodeState::kActive;
+    return node == nullptr || node->state != NodeState::kActive || HasLostDisk(id);
   }
+  bool HasLostDisk(NodeId id) const { return observed.HasLostDisk(id, metadata.settings.grace_ms); }
+  // It answers, and its disk has not failed.
+  bool IsAlive(NodeId id) const { return IsReachable(id) && !observed.Of(id).disk_failed_ms; }
   const GroupView* ViewOf(GroupId group) const { return observed.FreshViewOf(group, now_ms); }
 
   // Of a node that the controller does not hear.

@@ -60,6 +60,7 @@ GroupTarget TargetOf(const PartitionInfo& partition, const consensus::Configurat
   const PartitionRecovery& recovery = partition.recovery;
   if (now.IsVoter(recovery.dropped) && VotersOf(now) == recovery.voters) {
     target.voters = VotersOf(now.Without(recovery.dropped));
+    target.is_forced = true;
   }
   return target;
 }

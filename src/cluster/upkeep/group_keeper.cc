@@ -8,11 +8,18 @@
 
 #include "base/strings.h"
 #include "cluster/plan/group_id.h"
+#include "cluster/plan/placement.h"
 #include "cluster/plan/voter_notes.h"
 #include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
 namespace {
+
+// A voter that is in sync may take two seconds for the entry, and the step needs a round or two.
+constexpr int64_t kProofFreshMs = 3'000;
+// A full disk syncs the entry, too, from its reserve. Its node reports that in its next round, and
+// the leader takes the report in its own next round.
+constexpr int64_t kFullDiskKnownMs = 700;
 
 GroupView ViewOfLedGroup(const GroupKeeper& keeper, GroupId group,
                          const consensus::ReplicaStatus& status, const GroupTarget& target,
@@ -31,7 +38,9 @@ GroupView ViewOfLedGroup(const GroupKeeper& keeper, GroupId group,
     member.may_hold_old_log =
         compacted && !reachability.empty.Has(group, status.configuration_index, node);
     // The controller's group writes to space that is reserved for it.
-    member.disk_trouble = group != kControllerGroup && reachability.disk_trouble.contains(node);
+    member.disk_trouble = group == kControllerGroup ? reachability.disk_failed.contains(node)
+                                                    : reachability.disk_trouble.contains(node);
+    member.lacks_proof = status.proof && !Contains(status.proof->synced, node);
     member.unfit_to_lead = node == keeper.self
                                ? keeper.is_starting
                                : !reachability.contacts->MayLead(node, status.configuration);
@@ -100,6 +109,62 @@ void TakeStep(consensus::RaftReplica& replica, const std::optional<MembershipSte
   }
 }
 
+void BeginProof(consensus::RaftReplica& replica, const MembershipStep& step) {
+  // A leader that cannot append the entry tries again in the next round.
+  if (!replica.BeginSyncProof().ok()) return;
+  replica.decisions().Log({replica.group(), "postponed a membership change", step.node,
+                           "the voters must first sync a fresh entry"});
+}
+
+// Whether the witnesses of the step have synced an entry that was appended for it. A step that
+// keeps waiting appends no further entry, because disks may be full.
+bool CollectProof(consensus::RaftReplica& replica, const consensus::ReplicaStatus& status,
+                  const std::optional<MembershipStep>& step) {
+  if (!step || step->witnesses.empty()) {
+    replica.EndSyncProof();
+    return true;
+  }
+  if (!status.proof) {
+    BeginProof(replica, *step);
+    return false;
+  }
+
+  const auto has_synced = [&](NodeId node) { return Contains(status.proof->synced, node); };
+  const auto proven = static_cast<size_t>(std::ranges::count_if(step->witnesses, has_synced));
+  const size_t majority = step->to.voter_count() / 2 + 1;
+  if (proven < majority) return false;
+
+  // The controller's group works on full disks, and a sole voter has been needed before.
+  const bool needs_each_disk =
+      replica.group() != kControllerGroup && majority > 1 && proven == majority;
+  return !needs_each_disk || status.proof->age_ms >= kFullDiskKnownMs;
+}
+
+// For a proven step that waits for nothing else. Begins another proof if this one is too old.
+bool RequireFreshProof(consensus::RaftReplica& replica, const consensus::ReplicaStatus& status,
+                       const MembershipStep& step) {
+  if (step.witnesses.empty() || status.proof->age_ms <= kProofFreshMs) return true;
+  BeginProof(replica, step);
+  return false;
+}
+
+// Asks for the verifications that the step needs, and returns whether they are complete.
+bool CollectVerifications(const Shrinks& verified, GroupId group, const GroupView& view,
+                          const GroupTarget& target, const std::optional<MembershipStep>& step,
+                          KeptGroups& kept) {
+  if (!target.deletes_copies || IsSettled(view.configuration, target)) return true;
+  Shrink& wanted = kept.shrinks[group];
+  wanted.voters = target.voters;
+  std::ranges::sort(wanted.voters);
+  if (!step || step->to_verify.empty()) return true;
+
+  wanted.nodes = step->to_verify;
+  const auto found = verified.find(group);
+  if (found == verified.end() || found->second.voters != wanted.voters) return false;
+  return std::ranges::all_of(wanted.nodes,
+                             [&](NodeId node) { return Contains(found->second.nodes, node); });
+}
+
 // True if time alone cannot bring a step.
 bool IsAtTarget(const GroupView& view, const GroupTarget& target) {
   const auto is_voter = [&view](NodeId node) { return view.configuration.IsVoter(node); };
@@ -131,11 +196,16 @@ MemberView Reachability::ViewOf(NodeId node, int64_t now_ms) const {
   return member;
 }
 
-GroupView GroupKeeper::KeepController(consensus::RaftReplica& replica,
-                                      const GroupTarget& target) const {
-  GroupView view =
-      ViewOfLedGroup(*this, kControllerGroup, replica.Status(), target, /*compacted=*/false);
-  TakeStep(replica, NextStep(view, target).step, view, target);
+GroupView GroupKeeper::KeepController(consensus::RaftReplica& replica, GroupTarget target) const {
+  const consensus::ReplicaStatus status = replica.Status();
+  target.is_recovering = replica.recovered_alone();
+  GroupView view = ViewOfLedGroup(*this, kControllerGroup, status, target, /*compacted=*/false);
+
+  const std::optional<MembershipStep> step = NextStep(view, target).step;
+  const bool is_proven = CollectProof(replica, status, step);
+  if (step && is_proven && RequireFreshProof(replica, status, *step)) {
+    TakeStep(replica, step, view, target);
+  }
   return view;
 }
 
@@ -150,10 +220,18 @@ void GroupKeeper::KeepPartition(consensus::RaftReplica& replica, const Topic& to
   // The replicas in its metadata may be outdated, and any voter will do as a successor.
   if (is_starting) target.voters = VotersOf(status.configuration);
   if (!knows_preferred_leaders) target.preferred_leader = NodeId();
+  if (replica.recovered_alone()) target.is_recovering = true;
+  target.stopping = stopping;
   const GroupView& view = kept.views[group] =
       ViewOfLedGroup(*this, group, status, target, broker::MayLackRecords(topic.settings));
   std::optional<MembershipStep> step = NextStep(view, target).step;
   bool may_sleep = !step && IsAtTarget(view, target);
+
+  // The evidence comes first, because the record of a step that is never taken hinders recoveries.
+  const bool is_proven = CollectProof(replica, status, step);
+  const bool is_verified = CollectVerifications(*verified, group, view, target, step, kept);
+  if (!is_proven || !is_verified) step.reset();
+
   // Once there is a record, the controller relies on it, even if an older node has returned.
   if (view.may_change && (records_voters || !partition.recorded.voters.empty())) {
     const CommittedVoters committed{
@@ -168,7 +246,8 @@ void GroupKeeper::KeepPartition(consensus::RaftReplica& replica, const Topic& to
       if (due->holds_step) step.reset();
     }
   }
-  TakeStep(replica, step, view, target);
+
+  if (step && RequireFreshProof(replica, status, *step)) TakeStep(replica, step, view, target);
   if (!may_sleep || !replica.WatchSleep(std::bind_front(on_wake, group)))
     kept.awake.push_back(group);
 }

@@ -1,5 +1,6 @@
 // GroupKeeper: one round of a leader's work on its groups. It looks at a group, takes at most one
-// step towards the target, and returns the group's state.
+// step towards the target, and returns the group's state. A step waits for its evidence: a fresh
+// entry on the voters, the verification of the replicas, and its record in the metadata.
 //
 // A value. Each call runs on the loop of its group.
 #pragma once
@@ -26,17 +27,26 @@ struct Reachability {
   std::map<NodeId, int64_t> since_ms;  // absent: does not answer
   std::map<GroupId, std::set<NodeId>> damaged;
   std::set<NodeId> disk_trouble;
+  std::set<NodeId> disk_failed;  // those of `disk_trouble` that are not only full
   EmptyNodes empty;
   std::shared_ptr<const Contacts> contacts = std::make_shared<Contacts>();
 
   MemberView ViewOf(NodeId node, int64_t now_ms) const;
 };
 
+// A change that deletes copies without a replacement.
+struct Shrink {
+  std::vector<NodeId> voters;  // of its target, ascending
+  std::vector<NodeId> nodes;   // those whose replicas are to be verified, or have been
+};
+using Shrinks = std::map<GroupId, Shrink>;
+
 struct KeptGroups {
   GroupReport views;
   std::vector<RecordVoters::Note> notes;  // that the metadata lacks
   std::vector<GroupId> awake;             // the next round has to visit them again
   std::vector<GroupId> not_led;
+  Shrinks shrinks;  // that are under way, with the nodes to be verified
 };
 
 struct GroupKeeper {
@@ -49,14 +59,16 @@ struct GroupKeeper {
   // Without a controller the node may miss a new preferred leader, and would hand leadership back
   // each time that it gets it.
   bool knows_preferred_leaders = true;
-  bool records_voters = false;  // all nodes support that
+  bool records_voters = false;                                            // all nodes support that
+  std::vector<NodeId> stopping = {};                                      // as in GroupTarget
+  std::shared_ptr<const Shrinks> verified = std::make_shared<Shrinks>();  // shared likewise
   // Called on a group's loop when it wakes, if a round has left it asleep.
   std::function<void(GroupId)> on_wake = {};
 
   // True if a sleeping group has the same view and step under both.
   bool JudgesLike(const GroupKeeper& other) const;
 
-  GroupView KeepController(consensus::RaftReplica& replica, const GroupTarget& target) const;
+  GroupView KeepController(consensus::RaftReplica& replica, GroupTarget target) const;
   void KeepPartition(consensus::RaftReplica& replica, const Topic& topic, KeptGroups& kept) const;
 };
 

@@ -40,7 +40,11 @@ Supervisor::Supervisor(Dependencies dependencies)
       reach_watch_({.clock = dependencies_.clock,
                     .loop = dependencies_.loop,
                     .peers = dependencies_.peers,
-                    .self = dependencies_.self}) {}
+                    .self = dependencies_.self}),
+      shrink_checks_({.clock = dependencies_.clock,
+                      .scope = &scope_,
+                      .peers = dependencies_.peers,
+                      .duties = dependencies_.duties}) {}
 
 void Supervisor::Start() {
   Peers& peers = *dependencies_.peers;
@@ -132,11 +136,12 @@ void Supervisor::Tick() {
   }
   // The controller must know the size of a log before it can move it.
   SendRoom(now_ms);
+  disk_trouble_ = dependencies_.disk_trouble();
+  has_failed_disk_ = absl::IsUnavailable(dependencies_.disk().status);
   KeepPartitions(view, now_ms);
   AnnounceLeads(now_ms);
   if (now_ms - tidied_ms_ >= kTidyEveryMs) {
     tidied_ms_ = now_ms;
-    disk_trouble_ = dependencies_.disk_trouble();
     SendReach(view->metadata);
     dependencies_.tidy();
   }
@@ -203,10 +208,7 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
     seen.gossip = said == gossip.end() ? GossipObservation() : said->second;
     seen.trouble = dependencies_.peers->transport().Trouble(id);
     const auto relay = relays_.find(id);
-    if (relay != relays_.end() && !seen.reachable && seen.trouble.empty()) {
-      seen.trouble = base::StrCat(metadata.NodeText(relay->second),
-                                  " hears it, so check its link to the controller first");
-    }
+    seen.heard_by = relay == relays_.end() || seen.reachable ? NodeId() : relay->second;
     const auto shortage = shortages.find(id);
     seen.shortage = shortage == shortages.end() ? "" : shortage->second;
     if (seen.reachable && !dependencies_.peers->transport().IsGone(id)) {
@@ -215,8 +217,11 @@ void Supervisor::LookWhoAnswers(const Metadata& metadata, int64_t now_ms) {
       silent.insert(id);
     }
     seen.disk_trouble = seen.reachable && dependencies_.lags->HasDiskTrouble(id, now_ms);
+    seen.disk_failed_ms =
+        seen.reachable ? dependencies_.lags->DiskFailedMs(id, now_ms) : std::nullopt;
     if (!seen.reachable) continue;
     if (seen.disk_trouble) looked->disk_trouble.insert(id);
+    if (seen.disk_failed_ms) looked->disk_failed.insert(id);
     const auto before = reachability_->since_ms.find(id);
     looked->since_ms[id] = before == reachability_->since_ms.end() ? now_ms : before->second;
     seen.reachable_since_ms = looked->since_ms[id];

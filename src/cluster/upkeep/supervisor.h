@@ -35,6 +35,7 @@
 #include "cluster/upkeep/group_keeper.h"
 #include "cluster/upkeep/led_groups.h"
 #include "cluster/upkeep/shortages.h"
+#include "cluster/upkeep/shrink_checks.h"
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/scope.h"
@@ -71,6 +72,8 @@ class Supervisor {
     std::function<EmptyNodes()> empty_nodes;
     // Called every second, for retries.
     std::function<void()> tidy;
+    std::function<std::vector<NodeId>()> known_others;  // as NodeCore::KnownOthers
+    std::shared_ptr<telemetry::DutyTable> duties;
   };
   explicit Supervisor(Dependencies dependencies);
 
@@ -188,6 +191,7 @@ class Supervisor {
   };
   std::map<NodeId, DamageSaid> damage_;
   ReachWatch reach_watch_;
+  ShrinkChecks shrink_checks_;
   bool reported_unreached_ = false;
   NodeId last_controller_;
   std::map<NodeId, int64_t> reach_said_ms_;  // of Observed::unreached
@@ -198,6 +202,7 @@ class Supervisor {
   ContactReport announced_contacts_;
   int64_t announced_contacts_ms_ = 0;
   bool disk_trouble_ = false;
+  bool has_failed_disk_ = false;
   LagReport announced_lags_;
   int64_t announced_lags_ms_ = 0;
 };

@@ -21,6 +21,15 @@ void Supervisor::PublishAnswering(const Metadata& metadata, AnsweringNodes::Obse
     if (relay != NodeId() && Supports(metadata, id, feature::kContacts)) seen.relays[id] = relay;
   }
 
+  for (const NodeId node : seen.heard) {
+    const bool lacks =
+        node != dependencies_.self && dependencies_.lags->LacksMetadata(node, now_ms);
+    if (lacks) seen.lacking_metadata.insert(node);
+  }
+  for (const auto& [node, relay] : seen.relays) {
+    if (seen.contacts->LacksMetadata(node)) seen.lacking_metadata.insert(node);
+  }
+
   // The node behind a link that has just broken has missed the last announcements.
   const bool has_new_relay = !std::ranges::includes(relays_, seen.relays);
   if (has_new_relay) announced_ms_ = 0;
@@ -37,6 +46,11 @@ void Supervisor::AnnounceContacts(const Metadata& metadata, int64_t now_ms) {
                        .term = replica.published_term()};
   if (dependencies_.host->counters().raft.slow_disk.IsSet(now_ms))
     report.has_slow_disk.emplace(true);
+  std::vector<NodeId> lacking = report.heard;
+  std::erase_if(lacking,
+                [&](NodeId node) { return !dependencies_.lags->LacksMetadata(node, now_ms); });
+  if (!lacking.empty()) report.lacking_metadata = std::move(lacking);
+
   const bool is_due = now_ms - announced_contacts_ms_ >= ContactTable::kRepeatMs;
   if (report == announced_contacts_ && !is_due) return;
 

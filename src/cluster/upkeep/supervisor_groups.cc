@@ -9,6 +9,7 @@
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/features.h"
 #include "cluster/plan/group_id.h"
+#include "cluster/plan/stop_check.h"
 #include "cluster/upkeep/supervisor.h"
 #include "consensus/raft/raft_replica.h"
 #include "env/by_executor.h"
@@ -17,9 +18,12 @@ namespace cairn::cluster {
 namespace {
 
 constexpr int64_t kReportEveryMs = 1'000;
+// A node that reaches a controller has caught up by then, so an ordinary start is not announced.
+constexpr int64_t kUsualCatchUpMs = 3'000;
 
 void MergeKept(KeptGroups& all, KeptGroups found) {
   all.views.merge(found.views);
+  all.shrinks.merge(found.shrinks);
   std::ranges::move(found.notes, std::back_inserter(all.notes));
   std::ranges::copy(found.awake, std::back_inserter(all.awake));
   std::ranges::copy(found.not_led, std::back_inserter(all.not_led));
@@ -39,6 +43,8 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
   keeper.knows_preferred_leaders =
       source == dependencies_.self || reachability_->ViewOf(source, now_ms).reachable;
   keeper.records_voters = Has(view->metadata, feature::kOnlineRecovery);
+  keeper.stopping = NodesWithStopLeases(view->metadata, observed_.wall_ms);
+  keeper.verified = shrink_checks_.Verified();
   keeper.on_wake = [this, &loop = scope_.executor(), stopped = scope_.stop_flag()](GroupId group) {
     loop.Post([this, stopped, group] {
       if (!*stopped) groups_.Visit(group);
@@ -86,6 +92,7 @@ void Supervisor::EndRound(KeptGroups kept) {
   if (scope_.stopped()) return;
   in_round_ = false;
   const bool has_visited = !kept.views.empty();
+  shrink_checks_.Update(kept, kept_view_->metadata);
   AnnounceLags(groups_.Update(kept));
   // The controller's own groups are known there at once, as long as that is cheap.
   if (has_visited && IsController() && SurveyIntervalMs() <= kReportEveryMs) reported_ms_ = 0;
@@ -208,16 +215,30 @@ absl::Status Supervisor::TakeReports(NodeId from, std::vector<GroupReport> repor
 
 void Supervisor::AnnounceLags(bool has_changed) {
   const int64_t now_ms = NowMs();
-  if (!has_changed && announced_lags_.disk_trouble == disk_trouble_ &&
-      now_ms - announced_lags_ms_ < LagTable::kRepeatMs) {
-    return;
-  }
-  if (has_changed) announced_lags_.replicas = groups_.Lagging();
-  announced_lags_.disk_trouble = disk_trouble_;
+  const MetadataGate& gate = *dependencies_.gate;
+  const bool lacks_metadata = !gate.caught_up() && gate.running_ms() >= kUsualCatchUpMs;
+  const bool has_same_state = announced_lags_.disk_trouble == disk_trouble_ &&
+                              announced_lags_.has_failed_disk.has_value() == has_failed_disk_ &&
+                              announced_lags_.lacks_metadata.has_value() == lacks_metadata;
+  if (!has_changed && has_same_state && now_ms - announced_lags_ms_ < LagTable::kRepeatMs) return;
+
+  announced_lags_ = {
+      .replicas = has_changed ? groups_.Lagging() : std::move(announced_lags_.replicas),
+      .disk_trouble = disk_trouble_};
+  if (has_failed_disk_) announced_lags_.has_failed_disk.emplace(true);
+  if (lacks_metadata) announced_lags_.lacks_metadata.emplace(true);
   announced_lags_ms_ = now_ms;
+
   const auto view = dependencies_.controller->view();
-  for (const NodeId node : Recipients()) {
-    if (!Supports(view->metadata, node, feature::kLagReports)) continue;
+  std::set<NodeId> recipients = Recipients();
+  std::erase_if(recipients, [&view](NodeId node) {
+    return !Supports(view->metadata, node, feature::kLagReports);
+  });
+  // Such a node may know its peers only from the part of its log that it has not applied.
+  if (lacks_metadata) {
+    for (const NodeId node : dependencies_.known_others()) recipients.insert(node);
+  }
+  for (const NodeId node : recipients) {
     dependencies_.peers->NotifyOrRelay<calls::Lagging>(node, announced_lags_);
   }
 }

@@ -69,9 +69,31 @@ TEST_F(BrokenLinkTest, ANodeWithoutTheControllerShowsNewPartitions) {
   EXPECT_TRUE(RunUntil([&] { return Metadata(2).value().leaders == Metadata(1).value().leaders; }));
 }
 
-TEST_F(BrokenLinkTest, TheControllerNamesANodeThatHearsASilentOne) {
+TEST_F(BrokenLinkTest, TheControllerNamesTheLinkAndAdvisesNoRestart) {
+  ASSERT_NO_FATAL_FAILURE(Place({{2, 1}}));
   Cut(1, 2);
-  EXPECT_TRUE(RunUntil([&] { return Says(0, "hears it, so check its link to the controller"); }));
+  Pass(40);
+  const std::string why = WhatIsSaidBy(0);
+  EXPECT_THAT(why, testing::ContainsRegex("node 2 .*is cut off from the controller, node 1 .*, but "
+                                          "node 3 .* hears it; .*repair the link"));
+  EXPECT_THAT(why, testing::Not(testing::ContainsRegex("restart|writes continue")));
+}
+
+TEST_F(BrokenLinkTest, ANodeThatRestartsWithoutTheControllerIsNotListedUntilItServes) {
+  ASSERT_NO_FATAL_FAILURE(Place({{1, 2, 3}}));
+  Cut(1, 2);
+  Pass(5);
+  MachineOf(2).Crash(false);
+  MachineOf(2).Boot();
+  Pass(10);
+  ASSERT_FALSE(Metadata(2).has_value());
+  for (const int32_t node : {1, 3}) EXPECT_THAT(Metadata(node).value().brokers, ElementsAre(1, 3));
+
+  world_.network.HealAll();
+  for (const int32_t node : {1, 3}) {
+    EXPECT_TRUE(RunUntil([&] { return Metadata(node).value().brokers.contains(2); }));
+  }
+  EXPECT_TRUE(Metadata(2).has_value());
 }
 
 TEST_F(BrokenLinkTest, ANodeWithoutTheControllerGivesOutProducerIds) {
