@@ -127,6 +127,20 @@ std::vector<std::string> DrainRisks(const NodeBalanceInfo& node) {
   return risks;
 }
 
+// The reasons for which `may-stop` fails. The drain itself needs no check, because each of its
+// steps waits until it is safe.
+std::vector<std::string> StopWarnings(Admin& admin, const FoundNode& node) {
+  const absl::StatusOr<ClusterInfo> cluster = admin.DescribeCluster();
+  if (!cluster.ok()) {
+    return {base::StrCat("it was not checked whether the node is needed for a quorum: ",
+                         base::StdView(cluster.status().message()))};
+  }
+  const absl::Status error = cluster::StopError(CheckStopOf(*cluster, node.id), node.text);
+  if (error.ok()) return {};
+  return {base::StrCat(base::StdView(error.message()),
+                       "; the drain keeps each replica that a quorum needs")};
+}
+
 // Only reads, so that an older server cannot take the dry run for a drain.
 absl::Status PreviewDrain(Admin& admin, const FoundNode& node, OutputFormat output) {
   CAIRN_ASSIGN_OR_RETURN(const BalanceInfo balance, admin.DescribeBalance(/*preview=*/true));
@@ -138,7 +152,8 @@ absl::Status PreviewDrain(Admin& admin, const FoundNode& node, OutputFormat outp
     return absl::FailedPreconditionError("the last node of a cluster cannot be drained");
   }
   const NodeLoadInfo& load = found->now;
-  const std::vector<std::string> risks = DrainRisks(*found);
+  std::vector<std::string> risks = DrainRisks(*found);
+  for (std::string& warning : StopWarnings(admin, node)) risks.push_back(std::move(warning));
   if (output == OutputFormat::kJson) {
     std::cout << base::DumpJson(nlohmann::ordered_json{{"draining", node.id},
                                                        {"dry_run", true},
@@ -161,7 +176,10 @@ absl::Status DrainNode(Admin& admin, const StopNodeFlags& flags) {
   CAIRN_RETURN_IF_ERROR(
       Confirm(base::StrCat("Move all replicas off ", node.text, " and decommission it"),
               flags.client, flags.yes));
-  CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> warnings, admin.StartDrain(node.id));
+  // Ask first: the drain may move the controller.
+  const std::vector<std::string> stop_warnings = StopWarnings(admin, node);
+  CAIRN_ASSIGN_OR_RETURN(std::vector<std::string> warnings, admin.StartDrain(node.id));
+  warnings.insert(warnings.end(), stop_warnings.begin(), stop_warnings.end());
   const bool as_text = flags.client.output != OutputFormat::kJson;
   if (as_text) {
     std::cout << node.text << " is being drained; run `cairn cluster why` to follow the progress"
