@@ -7,8 +7,8 @@
 
 #include "base/error_info.h"
 #include "base/strings.h"
-#include "cluster/peers/peer_calls.h"
 #include "cluster/plan/features.h"
+#include "cluster/replicas/verify_call.h"
 #include "consensus/raft/raft_replica.h"
 #include "env/ownership.h"
 #include "log/bulk_step.h"
@@ -72,7 +72,7 @@ absl::StatusOr<VerifyAnswer> DescribeUnopened(const broker::HostedReplica* hoste
 }  // namespace
 
 Verifier::Verifier(NodeCore& core) : core_(core) {
-  core.peers.Serve<calls::Verify>(core.scope,
+  core.peers.Serve<calls::VerifyLog>(core.scope,
                                   [this](NodeId, const VerifyRequest& request, auto respond) {
                                     Begin(request, std::move(respond));
                                   });
@@ -122,7 +122,7 @@ void Verifier::Ask(NodeId node, const VerifyRequest& request, Done done) {
         base::StrCat(core_.NodeText(node), " runs a release that cannot verify replicas"),
         base::reason::kMixedVersions));
   }
-  core_.CallNode<calls::Verify>(node, request, std::move(done));
+  core_.CallNode<calls::VerifyLog>(node, request, std::move(done));
 }
 
 void Verifier::Begin(const VerifyRequest& request, Done respond) {

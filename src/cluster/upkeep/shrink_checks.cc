@@ -1,9 +1,9 @@
 #include "cluster/upkeep/shrink_checks.h"
 
 #include "base/strings.h"
-#include "cluster/peers/peer_calls.h"
 #include "cluster/plan/features.h"
 #include "cluster/plan/placement.h"
+#include "cluster/replicas/verify_call.h"
 
 namespace cairn::cluster {
 namespace {
@@ -86,7 +86,7 @@ void ShrinkChecks::AskNext(NodeId node) {
 
     asked_.insert(node);
     const uint64_t number = checks_.at(group).number;
-    return dependencies_.peers->Call<calls::Verify>(
+    return dependencies_.peers->Call<calls::VerifyLog>(
         node, replica->rest,
         dependencies_.scope->Bind(
             [this, group, number, node](const absl::StatusOr<VerifyAnswer>& answer) {
