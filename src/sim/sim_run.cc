@@ -16,6 +16,7 @@
 #include "sim/checks/last_values.h"
 #include "sim/checks/ledger.h"
 #include "sim/checks/replication_check.h"
+#include "sim/checks/step_check.h"
 #include "sim/checks/why_check.h"
 #include "sim/checks/write_check.h"
 #include "sim/clients/group_member.h"
@@ -40,7 +41,8 @@ constexpr std::array<size_t, 10> kNodeCounts = {1, 2, 3, 3, 3, 3, 4, 5, 5, 6};
 constexpr std::array kWorkloadFactories = {
     NewClientWorkload, NewCompactionWorkload, NewTransactionWorkload, NewBackupWorkload,
     NewRackWorkload,   NewAclWorkload,        NewQuotaWorkload,       NewQueueWorkload,
-    NewSchemaWorkload, NewSettingsWorkload,   NewLossWorkload,        NewArchiveWorkload};
+    NewSchemaWorkload, NewSettingsWorkload,   NewChangeWorkload,      NewLossWorkload,
+    NewArchiveWorkload};
 static_assert(kWorkloadFactories.size() == kWorkloadKinds);
 
 class Run {
@@ -53,10 +55,12 @@ class Run {
         faults_(cluster_, options.faults),
         why_(cluster_, workload_),
         replication_(cluster_),
+        steps_(cluster_),
         writes_(cluster_, workload_) {
     for (size_t i = 0; i < kWorkloadKinds; ++i) {
       if (!options.workloads.Has(static_cast<WorkloadKind>(i))) continue;
-      features_.push_back(kWorkloadFactories[i]({options_, cluster_, workload_, faults_, result_}));
+      features_.push_back(
+          kWorkloadFactories[i]({options_, cluster_, workload_, faults_, steps_, result_}));
     }
     if (options.prepare != nullptr) options.prepare(world_);
   }
@@ -144,6 +148,7 @@ class Run {
   void Form() {
     for (size_t i = 0; i < cluster_.size(); ++i) cluster_.machine(i).Boot();
     cluster_.StartLooking();
+    steps_.Start();
     world_.Expect(kFormMs, "the cluster has not formed",
                   [this] { return cluster_.Unsettled(true); });
     if (world_.failed()) return;
@@ -252,6 +257,7 @@ class Run {
   Faults faults_;
   WhyCheck why_;
   ReplicationCheck replication_;
+  StepCheck steps_;
   WriteCheck writes_;
   SimResult result_;  // what is counted during the run
   std::vector<std::unique_ptr<FeatureWorkload>> features_;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "sim/checks/step_check.h"
 #include "sim/faults.h"
 #include "sim/sim_run.h"
 #include "sim/workload.h"
@@ -19,6 +20,7 @@ struct RunParts {
   SimCluster& cluster;
   Workload& clients;
   Faults& faults;
+  StepCheck& steps;
   SimResult& result;
 };
 
@@ -72,6 +74,7 @@ std::unique_ptr<FeatureWorkload> NewQuotaWorkload(const RunParts& run);
 std::unique_ptr<FeatureWorkload> NewQueueWorkload(const RunParts& run);
 std::unique_ptr<FeatureWorkload> NewSchemaWorkload(const RunParts& run);
 std::unique_ptr<FeatureWorkload> NewSettingsWorkload(const RunParts& run);
+std::unique_ptr<FeatureWorkload> NewChangeWorkload(const RunParts& run);
 std::unique_ptr<FeatureWorkload> NewLossWorkload(const RunParts& run);
 std::unique_ptr<FeatureWorkload> NewArchiveWorkload(const RunParts& run);
 

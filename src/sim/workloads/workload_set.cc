@@ -10,8 +10,8 @@ namespace cairn::sim {
 namespace {
 
 constexpr std::array<std::string_view, kWorkloadKinds> kWorkloadNames = {
-    "clients", "compaction", "transactions", "backups",  "racks",  "acls",
-    "quotas",  "queues",     "schemas",      "settings", "losses", "archive"};
+    "clients", "compaction", "transactions", "backups", "racks",  "acls",   "quotas",
+    "queues",  "schemas",    "settings",     "changes", "losses", "archive"};
 
 }  // namespace
 

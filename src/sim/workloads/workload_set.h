@@ -22,10 +22,11 @@ enum class WorkloadKind : uint8_t {
   kQueues,
   kSchemas,
   kSettings,
+  kChanges,
   kLosses,
   kArchive,  // the last one, because its check ends the cluster
 };
-inline constexpr size_t kWorkloadKinds = 12;
+inline constexpr size_t kWorkloadKinds = 13;
 
 class WorkloadSet {
  public:

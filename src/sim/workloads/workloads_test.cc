@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <set>
 #include <string>
 
@@ -33,7 +34,7 @@ TEST(WorkloadsTest, AllRunTogetherAndAreJudged) {
 TEST(WorkloadsTest, SeedsChooseEveryCombinationAndKeepWhatIsGiven) {
   std::set<std::string> combinations;
   std::set<size_t> nodes;
-  for (uint64_t seed = 1; seed <= 40'000; ++seed) {
+  for (uint64_t seed = 1; seed <= 80'000; ++seed) {
     const SimOptions chosen = ChooseBySeed({.seed = seed, .nodes = 0, .workloads = {}});
     combinations.insert(chosen.workloads.ToString());
     nodes.insert(chosen.nodes);
@@ -62,6 +63,26 @@ TEST(WorkloadsTest, NoNodeActsOnReplacedSettings) {
   }
   EXPECT_GT(removals, 0U);
   EXPECT_GT(restarts, 0U);
+}
+
+// tests/faults/run reverts each rule of planned changes, and requires a finding here.
+// CAIRN_CHANGE_SEEDS sets the number of seeds.
+TEST(WorkloadsTest, ChangesBesideFaultsCostNoQuorumAndNoCopy) {
+  const char* const text = std::getenv("CAIRN_CHANGE_SEEDS");
+  const uint64_t seeds = text == nullptr ? 12 : std::strtoull(text, nullptr, 10);
+  SimOptions options = WithWorkloads("changes");
+  options.duration_ms = 1'000;
+  uint64_t steps = 0;
+  uint64_t corruptions = 0;
+  for (options.seed = 1; options.seed <= seeds; ++options.seed) {
+    options.nodes = 3 + options.seed % 3;
+    const SimResult result = RunSim(options);
+    ASSERT_EQ(result.finding, "") << ReplayCommand(options);
+    steps += result.coverage.TimesReached("step-beside-fault");
+    corruptions += result.coverage.TimesReached("change-beside-rot");
+  }
+  EXPECT_GT(steps, 0U);
+  EXPECT_GT(corruptions, 0U);
 }
 
 TEST(WorkloadsTest, FindsANodeThatIgnoresAcls) {
