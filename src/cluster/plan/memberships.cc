@@ -12,10 +12,13 @@ namespace {
 
 std::string Groups(size_t count) { return base::StrCat(count, count == 1 ? " group" : " groups"); }
 
-// A leader records each change of its voters first, so this needs no report of that leader. A
-// partition that has moved without a record has done so before 0.5, or awaits its recovery.
-bool IsProvenNoVoter(const Metadata& metadata, const PartitionInfo& partition, NodeId node) {
+// A leader records each change of its voters first, so this needs no current report. But a
+// partition without a record may have moved before 0.5, so it needs an earlier report, or its first
+// replicas.
+bool IsProvenNoVoter(const Metadata& metadata, const PartitionInfo& partition,
+                     const GroupView& last_view, NodeId node) {
   const bool are_voters_known = !partition.recorded.voters.empty() ||
+                                !last_view.configuration.empty() ||
                                 std::ranges::is_permutation(partition.initial, partition.replicas);
   return are_voters_known && !Contains(partition.replicas, node) &&
          !Contains(PossibleVotersOf(metadata, partition), node);
@@ -38,7 +41,7 @@ Memberships MembershipsOf(const Metadata& metadata, const Observed& observed, No
     if (!member && sure) return;
     const PartitionInfo* const partition = metadata.FindPartition(group);
     const bool is_unrelated = !member && records_voters && partition != nullptr &&
-                              IsProvenNoVoter(metadata, *partition, node);
+                              IsProvenNoVoter(metadata, *partition, view, node);
     if (is_unrelated) return;
     if (memberships.none()) memberships.first = group;
     ++(member ? memberships.members : memberships.unsure);
