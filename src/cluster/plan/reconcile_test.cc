@@ -54,19 +54,19 @@ TEST(ReconcileTest, ADeadNodeIsReplacedWhenTheGraceTimeIsOver) {
       "return, `cairn cluster drain c` rebuilds it now\n");
   ASSERT_TRUE(cluster.Settle());
   EXPECT_EQ(cluster.TakeTranscript(),
-            "680 s controller: node 3 (c) is dead\n"
-            "690 s controller: partition orders/1 on 1 4 2\n"
-            "700 s partition orders/1: add standby 1\n"
-            "730 s partition orders/1: promote 1\n"
-            "740 s partition orders/1: remove 3\n"
-            "740 s controller: partition orders/0 on 4 1 2\n"
-            "750 s partition orders/0: hand over to 4\n"
-            "750 s partition orders/1: hand over to 1\n");
+            "690 s controller: node 3 (c) is dead\n"
+            "700 s controller: partition orders/1 on 1 4 2\n"
+            "710 s partition orders/1: add standby 1\n"
+            "740 s partition orders/1: promote 1\n"
+            "750 s partition orders/1: remove 3\n"
+            "750 s controller: partition orders/0 on 4 1 2\n"
+            "760 s partition orders/0: hand over to 4\n"
+            "760 s partition orders/1: hand over to 1\n");
   EXPECT_EQ(cluster.Why(), "");
   // When it comes back it is empty-handed, but a member again.
   cluster.Revive(NodeId(3));
   ASSERT_TRUE(cluster.Settle());
-  EXPECT_EQ(cluster.TakeTranscript(), "1090 s controller: node 3 (c) is active\n");
+  EXPECT_EQ(cluster.TakeTranscript(), "1100 s controller: node 3 (c) is active\n");
 }
 
 TEST(ReconcileTest, ANodeThatComesBackInTimeMovesNothing) {
@@ -118,24 +118,24 @@ TEST(ReconcileTest, LeadershipReturnsToTheNodeThatWasRestarted) {
   cluster.Run(3);
   cluster.Revive(leader);
   ASSERT_TRUE(cluster.Settle());
-  EXPECT_EQ(cluster.TakeTranscript(), "420 s partition orders/0: hand over to 1\n");
+  EXPECT_EQ(cluster.TakeTranscript(), "430 s partition orders/0: hand over to 1\n");
 }
 
 TEST(ReconcileTest, WithoutAnotherNodeTheReplicasStayUntilOneJoins) {
   ToyCluster cluster = AtRest(3, 1);
   cluster.Kill(NodeId(2));
   ASSERT_TRUE(cluster.Settle());
-  EXPECT_EQ(cluster.TakeTranscript(), "680 s controller: node 2 (b) is dead\n");
+  EXPECT_EQ(cluster.TakeTranscript(), "690 s controller: node 2 (b) is dead\n");
   EXPECT_EQ(cluster.Why(),
             "partition orders/0: should leave node 2 (b), which is dead, but there is no other "
             "node to hold its replica\n");
   cluster.Add();
   ASSERT_TRUE(cluster.Settle());
   EXPECT_EQ(cluster.TakeTranscript(),
-            "1020 s controller: partition orders/0 on 1 4 3\n"
-            "1030 s partition orders/0: add standby 4\n"
-            "1060 s partition orders/0: promote 4\n"
-            "1070 s partition orders/0: remove 2\n");
+            "1030 s controller: partition orders/0 on 1 4 3\n"
+            "1040 s partition orders/0: add standby 4\n"
+            "1070 s partition orders/0: promote 4\n"
+            "1080 s partition orders/0: remove 2\n");
   EXPECT_EQ(cluster.Why(), "");
 }
 
@@ -144,17 +144,19 @@ TEST(ReconcileTest, ADrainedNodeGivesEverythingAwayAndIsRemoved) {
   cluster.log_controller_ = true;
   cluster.Drain(NodeId(1));  // it leads group 0
   cluster.Run(1);
-  EXPECT_EQ(cluster.Why(), "node 1 (a): is draining: it is still a member of 2 groups (group 0)\n");
+  EXPECT_EQ(cluster.Why(),
+            "node 1 (a): is draining: it is still a member of 2 groups (group 0)\n"
+            "group 0: its membership is changing\n");
   ASSERT_TRUE(cluster.Settle());
   EXPECT_EQ(cluster.TakeTranscript(),
-            "390 s group 0: demote 3\n"
-            "390 s controller: partition orders/0 on 2 3\n"
             "400 s group 0: hand over to 2\n"
-            "400 s partition orders/0: hand over to 2\n"
+            "400 s controller: partition orders/0 on 2 3\n"
             "410 s group 0: demote 1\n"
-            "410 s partition orders/0: remove 1\n"
-            "410 s controller: node 1 (a) is removed\n"
-            "420 s group 0: remove 1\n");
+            "410 s partition orders/0: hand over to 2\n"
+            "420 s group 0: demote 3\n"
+            "420 s partition orders/0: remove 1\n"
+            "420 s controller: node 1 (a) is removed\n"
+            "430 s group 0: remove 1\n");
   EXPECT_EQ(cluster.Why(), "");
 }
 
@@ -176,12 +178,12 @@ TEST(ReconcileTest, AWipedNodeIsReplacedByItsNewSelfAtOnce) {
   ASSERT_TRUE(cluster.Settle());
   EXPECT_EQ(wiped, NodeId(4));
   EXPECT_EQ(cluster.TakeTranscript(),
-            "400 s controller: node 2 (b.2) is draining\n"
-            "400 s controller: partition orders/0 on 1 4 3\n"
-            "410 s partition orders/0: add standby 4\n"
-            "440 s partition orders/0: promote 4\n"
-            "450 s partition orders/0: remove 2\n"
-            "450 s controller: node 2 (b.2) is removed\n");
+            "410 s controller: node 2 (b.2) is draining\n"
+            "410 s controller: partition orders/0 on 1 4 3\n"
+            "420 s partition orders/0: add standby 4\n"
+            "450 s partition orders/0: promote 4\n"
+            "460 s partition orders/0: remove 2\n"
+            "460 s controller: node 2 (b.2) is removed\n");
   EXPECT_EQ(cluster.Why(), "");
 }
 
