@@ -95,11 +95,13 @@ class ChangeWorkload final : public FeatureWorkload {
     faults_.LookAfterEnded();
     if (std::string why = cluster_.Unsettled(true); !why.empty()) return why;
     const auto view = cluster_.Metadata();
-    const size_t active = view->metadata.node_count(cluster::NodeState::kActive);
-    const size_t removed = view->metadata.node_count(cluster::NodeState::kRemoved);
-    const bool are_all_active =
-        active == cluster_.InService().size() && active + removed == view->metadata.nodes.size();
-    return are_all_active ? "" : "not every node is active";
+    for (const size_t number : cluster_.InService()) {
+      const Machine& machine = cluster_.machine(number);
+      const cluster::NodeInfo* const node = view->metadata.FindNode(machine.node().id());
+      const bool is_active = node != nullptr && node->state == cluster::NodeState::kActive;
+      if (!is_active) return machine.name() + " is not active";
+    }
+    return "";
   }
 
   bool CreateAndFill(const std::vector<NodeId>& replicas) {
