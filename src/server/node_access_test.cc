@@ -10,6 +10,7 @@
 #include "cluster/peers/commit_call.h"
 #include "cluster/peers/peer_calls.h"
 #include "cluster/peers/relayed_call.h"
+#include "cluster/replicas/verify_call.h"
 #include "consensus/peer/peer_transport.h"
 #include "groups/group_calls.h"
 #include "groups/pending_transactions.h"
@@ -65,7 +66,7 @@ constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
     {"FindMetadataEnd", cluster::calls::FindMetadataEnd::kMethod},
     {"ReportChanges", cluster::calls::ReportChanges::kMethod},
     {"Contacts", cluster::calls::Contacts::kMethod},
-    {"Verify", cluster::calls::Verify::kMethod},
+    {"VerifyLog", cluster::calls::VerifyLog::kMethod},
     {"Relayed", cluster::RelayedCall::kMethod},
 };
 

@@ -24,7 +24,6 @@
 #include "cluster/replicas/clean_report.h"
 #include "cluster/replicas/entries_codec.h"
 #include "cluster/replicas/lag_table.h"
-#include "cluster/replicas/verify_payloads.h"
 
 namespace cairn::cluster::calls {
 
@@ -116,9 +115,7 @@ using Form = PeerCall<34, FormRequest, FormAnswer, 2'000, PeerCallers::kAnyone>;
 using ReportChanges = PeerCall<43, GroupChanges, NoPayload, 5'000>;
 // The nodes that the sender hears, to all of them.
 using Contacts = PeerCall<44, ContactReport, NoPayload, 5'000>;
-// The receiver reads the next part of one of its logs from its disk, and checks it.
-using Verify = PeerCall<47, VerifyRequest, VerifyAnswer, 30'000>;
-// Method 15 is declared in groups/group_calls.h, 40 to 42 in transactions/transaction_calls.h, and
-// 45 in relayed_call.h.
+// Method 15 is declared in groups/group_calls.h, 40 to 42 in transactions/transaction_calls.h, 45
+// in relayed_call.h, 46 in replicas/verify_call.h, and 50 in node/metadata_end.h.
 
 }  // namespace cairn::cluster::calls

@@ -73,9 +73,9 @@ absl::StatusOr<VerifyAnswer> DescribeUnopened(const broker::HostedReplica* hoste
 
 Verifier::Verifier(NodeCore& core) : core_(core) {
   core.peers.Serve<calls::VerifyLog>(core.scope,
-                                  [this](NodeId, const VerifyRequest& request, auto respond) {
-                                    Begin(request, std::move(respond));
-                                  });
+                                     [this](NodeId, const VerifyRequest& request, auto respond) {
+                                       Begin(request, std::move(respond));
+                                     });
 }
 
 void Verifier::Step(const VerifyRequest& request, Done done) {

@@ -19,7 +19,7 @@ class Verifier {
  public:
   using Done = absl::AnyInvocable<void(absl::StatusOr<VerifyAnswer>)>;
 
-  // Begins to serve calls::Verify.
+  // Begins to serve calls::VerifyLog.
   explicit Verifier(NodeCore& core);
 
   // Verifies about one MiB. `done` runs on the loop once the budget permits more, or never if the

@@ -1,5 +1,5 @@
-// The payloads of calls::Verify. The caller keeps the position, so the verifying node has no state
-// between two calls, and a caller that goes away leaves no work behind.
+// The payloads of calls::VerifyLog. The caller keeps the position, so the verifying node has no
+// state between two calls, and a caller that goes away leaves no work behind.
 #pragma once
 
 #include <cstdint>
