@@ -1,6 +1,6 @@
 cairn_layer(groups
   SOURCES group_service.cc consumer_group.cc consumer_group_classic.cc coordinator.cc coordinator_members.cc coordinators.cc group.cc group_client.cc group_errors.cc group_records.cc
-          group_survey.cc group_table.cc groups_topic.cc member_session.cc shared_topics.cc uniform_assignor.cc
+          group_survey.cc group_table.cc groups_topic.cc member_session.cc shared_topics.cc subscriptions.cc uniform_assignor.cc
           share/coordinator_shares.cc share/dead_letters.cc share/delivery_state.cc share/grant_reading.cc share/job_reader.cc
           share/oldest_jobs.cc share/share_agent.cc share/share_agent_exchange.cc share/share_agents.cc share/share_group.cc
           share/share_group_partitions.cc share/share_members.cc share/share_queue.cc share/share_records.cc share/share_source.cc

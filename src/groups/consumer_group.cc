@@ -182,7 +182,11 @@ ErrorCode ConsumerGroup::Find(const ConsumerBeat& beat, Member*& member) {
 
 bool ConsumerGroup::TakeOver(Member& member, ConsumerBeat& beat) {
   ConsumerRecord& stored = member.stored;
+  const bool joins = beat.who.generation == kJoins;
+  // A join is complete, so a restarted member keeps no setting of its earlier process.
+  if (joins && !beat.rack) stored.rack.reset();
   const auto take = [&](auto& known, auto& said) {
+    if (joins && !said) said.emplace();
     if (!said || known == *said) return false;
     known = std::move(*said);
     Change(member);
@@ -202,7 +206,7 @@ bool ConsumerGroup::TakeOver(Member& member, ConsumerBeat& beat) {
     Change(member);
   }
   // A member that joins is not in the targets yet.
-  return Match(member, beat) || wants_change || beat.who.generation == kJoins;
+  return Match(member, beat) || wants_change || joins;
 }
 
 bool ConsumerGroup::Match(Member& member, const ConsumerBeat& beat) {

@@ -243,6 +243,19 @@ TEST_F(ConsumerGroupTest, AStaticMemberComesBackToWhatItHad) {
   EXPECT_EQ(first.error, ErrorCode::kFencedInstance);
 }
 
+TEST_F(ConsumerGroupTest, ARestartedMemberKeepsNoEarlierSubscription) {
+  topics_.Set("refunds", 2);
+  Consumer before{.id = "a", .instance = "one", .topics = {}, .regex = ".*"};
+  BeatInTurn({&before});
+  ASSERT_THAT(before.owned, SizeIs(8));
+  before.epoch = kComesBack;
+  Beat(before);
+
+  Consumer after{.id = "b", .instance = "one"};
+  BeatInTurn({&after});
+  EXPECT_THAT(after.owned, SizeIs(6));
+}
+
 TEST_F(ConsumerGroupTest, FollowsTopicsThatComeAndGrow) {
   Consumer first{.id = "a", .topics = {"orders", "later"}};
   Consumer second{.id = "b", .topics = {}, .regex = ".*"};

@@ -1,10 +1,13 @@
 #include "groups/group.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/debug_check.h"
 #include "base/strings.h"
 #include "base/uuid.h"
+#include "groups/subscriptions.h"
+#include "kafka/subscription.h"
 
 namespace cairn::groups {
 namespace {
@@ -17,6 +20,11 @@ const std::string* MetadataFor(const std::vector<GroupProtocol>& protocols, std:
     if (protocol.name == name) return &protocol.metadata;
   }
   return nullptr;
+}
+
+// True for the member that has sent the request, also before its restart.
+bool IsSender(const GroupMember& member, const MemberRef& who) {
+  return member.id == who.member || (!who.instance.empty() && member.instance == who.instance);
 }
 
 }  // namespace
@@ -110,7 +118,7 @@ bool Group::HasCommonProtocol(const JoinRequest& request) const {
   return std::any_of(
       request.protocols.begin(), request.protocols.end(), [&](const GroupProtocol& offered) {
         return std::all_of(members_.begin(), members_.end(), [&](const auto& member) {
-          return member.first == request.who.member ||
+          return IsSender(member.second.stored, request.who) ||
                  MetadataFor(member.second.stored.protocols, offered.name) != nullptr;
         });
       });
@@ -128,7 +136,7 @@ bool Group::HasRoomFor(const JoinRequest& request) const {
   add(request.client_id, request.who.instance, request.protocols);
   for (const auto& [id, member] : members_) {
     const GroupMember& other = member.stored;
-    if (id != request.who.member) add(other.client_id, other.instance, other.protocols);
+    if (!IsSender(other, request.who)) add(other.client_id, other.instance, other.protocols);
   }
   return bytes <= options_.max_record_bytes / 2;
 }
@@ -157,23 +165,26 @@ void Group::Add(const std::string& id, JoinRequest request, int64_t now_ns, Join
   CAIRN_DCHECK(!members_.contains(id), "a member id is given out once");
   if (members_.empty()) protocol_type_ = request.protocol_type;
   Member& member = members_[id];
-  member.stored = {.id = id,
-                   .instance = request.who.instance,
-                   .client_id = request.client_id,
-                   .client_host = request.client_host};
+  member.stored = {.id = id, .instance = request.who.instance};
   if (!member.stored.instance.empty()) ids_[member.stored.instance] = id;
   order_.push_back(id);
   newcomers_ = true;
-  Wait(member, std::move(request), now_ns, std::move(done));
+  Update(member, std::move(request));
+  Wait(member, now_ns, std::move(done));
 }
 
-// Updates the member from its request, and holds the answer until all members have joined.
-void Group::Wait(Member& member, JoinRequest request, int64_t now_ns, JoinDone done) {
-  if (member.join) member.join({.error = ErrorCode::kUnknownMember, .member = member.stored.id});
+void Group::Update(Member& member, JoinRequest request) {
+  member.stored.client_id = std::move(request.client_id);
+  member.stored.client_host = std::move(request.client_host);
   member.stored.protocols = std::move(request.protocols);
   member.stored.session_ms = request.session_ms;
   member.stored.rebalance_ms = request.rebalance_ms;
   member.may_skip_assigning = request.may_skip_assigning;
+}
+
+// Holds the answer until all members have joined.
+void Group::Wait(Member& member, int64_t now_ns, JoinDone done) {
+  if (member.join) member.join({.error = ErrorCode::kUnknownMember, .member = member.stored.id});
   member.join = std::move(done);
   if (state_ != GroupState::kPreparing) Prepare(now_ns);
   TryToComplete(now_ns);
@@ -188,11 +199,24 @@ void Group::JoinAgain(Member& member, JoinRequest request, int64_t now_ns, JoinD
     Renew(member, now_ns);
     return done(AnswerFor(member));
   }
-  Wait(member, std::move(request), now_ns, std::move(done));
+  Update(member, std::move(request));
+  Wait(member, now_ns, std::move(done));
+}
+
+// True if the assignments stay valid when `request` comes from the next process of `member`.
+bool Group::MayKeepAssignment(const GroupMember& member, const JoinRequest& request) const {
+  const std::string* const before = MetadataFor(member.protocols, protocol_);
+  const std::string* const now = MetadataFor(request.protocols, protocol_);
+  if (state_ != GroupState::kStable || before == nullptr || now == nullptr) return false;
+
+  if (protocol_type_ != kafka::kConsumerProtocol) return *before == *now;
+  return HaveSameTopics(*before, *now) && !OwesRebalance(Record(0), member);
 }
 
 // A static member has restarted, and takes the place of its old member id.
 void Group::Replace(const std::string& old_id, JoinRequest request, int64_t now_ns, JoinDone done) {
+  const bool keeps_assignment = MayKeepAssignment(members_.at(old_id).stored, request);
+
   auto node = members_.extract(old_id);
   CAIRN_DCHECK(!node.empty(), "an instance id names a member");
   Member& member = node.mapped();
@@ -201,18 +225,17 @@ void Group::Replace(const std::string& old_id, JoinRequest request, int64_t now_
   if (member.sync) std::exchange(member.sync, nullptr)({.error = ErrorCode::kFencedInstance});
   const std::string id = base::StrCat(request.who.instance, "-", NewId());
   const bool led = leader_ == old_id;
-  const std::string* before = MetadataFor(member.stored.protocols, protocol_);
-  const std::string* now = MetadataFor(request.protocols, protocol_);
-  const bool same = before != nullptr && now != nullptr && *before == *now;
   node.key() = member.stored.id = id;
   ids_[member.stored.instance] = id;
   std::replace(order_.begin(), order_.end(), old_id, id);
   if (led) leader_ = id;
   members_.insert(std::move(node));
-  if (state_ != GroupState::kStable || !same)
-    return Wait(member, std::move(request), now_ns, std::move(done));
-  member.stored.protocols = std::move(request.protocols);
-  member.may_skip_assigning = request.may_skip_assigning;
+
+  Update(member, std::move(request));
+  if (!keeps_assignment || ChooseProtocol() != protocol_) {
+    return Wait(member, now_ns, std::move(done));
+  }
+
   Renew(member, now_ns);
   JoinAnswer answer = AnswerFor(member);
   if (led) {
@@ -311,13 +334,17 @@ void Group::Complete(int64_t now_ns) {
 
 // The protocol that all members support and most prefer.
 std::string Group::ChooseProtocol() const {
+  std::map<std::string_view, size_t> supporters;
+  for (const auto& [id, member] : members_) {
+    std::set<std::string_view> offered;
+    for (const GroupProtocol& protocol : member.stored.protocols) offered.insert(protocol.name);
+    for (const std::string_view name : offered) ++supporters[name];
+  }
+
   std::map<std::string, int> votes;
   for (const auto& [id, member] : members_) {
     for (const GroupProtocol& liked : member.stored.protocols) {
-      const bool known = std::all_of(members_.begin(), members_.end(), [&](const auto& other) {
-        return MetadataFor(other.second.stored.protocols, liked.name) != nullptr;
-      });
-      if (!known) continue;
+      if (supporters[liked.name] < members_.size()) continue;
       ++votes[liked.name];
       break;
     }

@@ -119,7 +119,10 @@ class Group final : public AnyGroup {
   void JoinAgain(Member& member, JoinRequest request, int64_t now_ns, JoinDone done);
   void Replace(const std::string& old_id, JoinRequest request, int64_t now_ns, JoinDone done);
   void Add(const std::string& id, JoinRequest request, int64_t now_ns, JoinDone done);
-  void Wait(Member& member, JoinRequest request, int64_t now_ns, JoinDone done);
+  bool MayKeepAssignment(const GroupMember& member, const JoinRequest& request) const;
+  // Takes all settings of the member from its request.
+  static void Update(Member& member, JoinRequest request);
+  void Wait(Member& member, int64_t now_ns, JoinDone done);
   JoinAnswer AnswerFor(const Member& member) const;
   SyncAnswer AssignmentOf(const Member& member) const;
 

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "env/sim/sim_random.h"
+#include "kafka/subscription.h"
 
 namespace cairn::groups {
 namespace {
@@ -199,6 +200,72 @@ TEST_F(GroupTest, AStaticMemberComesBackWithoutARebalance) {
   Join("old", RequestOf("", "one"));
   EXPECT_EQ(joined_["old"].leader, led);
   EXPECT_THAT(joined_["old"].members, IsEmpty());
+}
+
+// Version 2 of a subscription, which also has the member's partitions and generation.
+std::string SubscriptionOf(const std::vector<std::string>& topics,
+                           const std::vector<kafka::TopicPartitions>& owned, char generation) {
+  std::string bytes = kafka::EncodeSubscription(topics);
+  bytes[1] = 2;
+  // Without the version before the partitions, and the user data after them.
+  const std::string assignment = kafka::EncodeAssignment(owned);
+  bytes += assignment.substr(2, assignment.size() - 6);
+  return bytes + std::string(3, '\0') + generation;
+}
+
+TEST_F(GroupTest, OnlyOtherTopicsMakeARestartedMemberRebalance) {
+  const std::vector<kafka::TopicPartitions> owned = {{"orders", {0}}};
+  Join("a", RequestOf("", "one", SubscriptionOf({"orders", "refunds"}, owned, 5)));
+  Sync("a", {{RefOf("a").member, kafka::EncodeAssignment(owned)}});
+
+  Join("again", RequestOf("", "one", SubscriptionOf({"refunds", "orders"}, {}, 0)));
+  EXPECT_EQ(joined_["again"].generation, 1);
+  EXPECT_EQ(group_.state(), GroupState::kStable);
+
+  Join("changed", RequestOf("", "one", SubscriptionOf({"orders"}, {}, 0)));
+  EXPECT_EQ(joined_["changed"].generation, 2);
+}
+
+TEST_F(GroupTest, ARestartInACooperativeRebalanceLeavesNoPartitionUnassigned) {
+  Join("a", RequestOf("", "one", SubscriptionOf({"orders"}, {{"orders", {0, 1}}}, 5)));
+  Sync("a", {{RefOf("a").member, kafka::EncodeAssignment({{"orders", {0}}})}});
+
+  Join("again", RequestOf("", "one", SubscriptionOf({"orders"}, {}, 0)));
+  EXPECT_EQ(joined_["again"].generation, 2);
+}
+
+TEST_F(GroupTest, ARestartedMemberHasTheSettingsOfItsRequest) {
+  Join("a", RequestOf("", "one"));
+  Sync("a");
+
+  JoinRequest request = RequestOf("", "one");
+  request.client_id = "new";
+  request.client_host = "/10.0.0.2";
+  request.session_ms = 30'000;
+  request.rebalance_ms = 90'000;
+  Join("again", request);
+  const GroupMember stored = store_.stored.members.at(0);
+  EXPECT_EQ(stored.client_id, "new");
+  EXPECT_EQ(stored.client_host, "/10.0.0.2");
+  EXPECT_EQ(stored.rebalance_ms, 90'000);
+  Pass(20'000);
+  EXPECT_EQ(group_.Heartbeat(RefOf("again"), now_ns_), ErrorCode::kNone);
+
+  // Its earlier process does not restrict its assignors.
+  request.protocols = {{"sticky", "orders"}};
+  Join("sticky", request);
+  EXPECT_EQ(joined_["sticky"].protocol, "sticky");
+}
+
+TEST_F(GroupTest, ARestartedMemberThatChangesTheAssignorRebalances) {
+  Join("a", RequestOf("", "one"));
+  Sync("a");
+
+  JoinRequest request = RequestOf("", "one");
+  std::swap(request.protocols[0], request.protocols[1]);
+  Join("again", request);
+  EXPECT_EQ(joined_["again"].generation, 2);
+  EXPECT_EQ(joined_["again"].protocol, "roundrobin");
 }
 
 TEST_F(GroupTest, GoesOnAfterItWasReadFromTheLog) {

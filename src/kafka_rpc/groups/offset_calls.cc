@@ -9,6 +9,7 @@
 
 #include "broker/restore_hold.h"
 #include "groups/limits.h"
+#include "groups/subscriptions.h"
 #include "kafka/subscription.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/transactions/transactional_requests.h"
@@ -256,25 +257,10 @@ void SetErrors(Response& response, ErrorCode error) {
   }
 }
 
-// The topics that the group's consumers read. Nullopt if a subscription cannot be decoded.
-using ReadTopics = std::optional<std::set<std::string, std::less<>>>;
-ReadTopics TopicsOf(const groups::GroupRecord& group) {
-  ReadTopics topics(std::in_place);
-  for (const groups::GroupMember& member : group.members) {
-    for (const groups::GroupProtocol& protocol : member.protocols) {
-      const auto subscription = kafka::DecodeSubscription(protocol.metadata);
-      if (!subscription.ok()) return std::nullopt;
-      topics->insert(subscription->topics.begin(), subscription->topics.end());
-    }
-  }
-  return topics;
-}
-
 // What may be deleted; the response has the errors of the rest.
-std::vector<groups::GoneRecord::Offset> OffsetsToDelete(const Services& services, const Call& call,
-                                                        const OffsetDeleteRequest& request,
-                                                        const ReadTopics& subscribed,
-                                                        OffsetDeleteResponse& response) {
+std::vector<groups::GoneRecord::Offset> OffsetsToDelete(
+    const Services& services, const Call& call, const OffsetDeleteRequest& request,
+    const std::optional<groups::TopicSet>& subscribed, OffsetDeleteResponse& response) {
   const auto view = services.node.metadata();
   std::vector<groups::GoneRecord::Offset> offsets;
   for (const OffsetDeleteRequest::Topic& topic : request.topics) {
@@ -416,7 +402,8 @@ void Handle(const Services& services, const CallPtr& call, OffsetDeleteRequest r
     if (coordinator == nullptr) return call->Answer(OffsetDeleteResponse{.error = Code(error)});
     const groups::GroupRecord described = coordinator->Describe(group).group;
     const auto response = std::make_shared<OffsetDeleteResponse>();  // shared with the answer
-    auto offsets = OffsetsToDelete(services, *call, request, TopicsOf(described), *response);
+    auto offsets =
+        OffsetsToDelete(services, *call, request, groups::SubscribedTopics(described), *response);
     if (!DeniesEveryTopic(*response)) {
       if (!coordinator->Has(group)) error = ErrorCode::kUnknownGroup;
       // Only consumers say which topics they read.
