@@ -4,9 +4,7 @@
 #include <utility>
 
 #include "base/debug_check.h"
-#include "base/gather.h"
 #include "env/ownership.h"
-#include "groups/group_errors.h"
 #include "groups/share/queue_report.h"
 
 namespace cairn::groups {
@@ -14,7 +12,8 @@ namespace {
 
 // How long clients wait for the log to be read before they are told to retry.
 constexpr int64_t kLoadNs = 5'000 * kNsPerMs;
-constexpr int64_t kExpiryNs = 600'000 * kNsPerMs;
+// How often the coordinator looks for deleted topics, and whether an expiry is due.
+constexpr int64_t kExpiryCheckNs = 1'000 * kNsPerMs;
 
 // Limit of one group's offsets, which are rewritten in one batch with the group's record.
 constexpr size_t kMaxOffsetBytes = 8 << 20;
@@ -55,6 +54,7 @@ void Coordinator::Start() {
     return state_ == State::kLoading;
   });
   table_.BeginLoading();
+  BeginTopicExpiry();
   log_.Start(weak_from_this(), Encode(leads_), [this] { BecomeReady(); });
 }
 
@@ -67,8 +67,8 @@ void Coordinator::BecomeReady() {
     listed_pools_ = {pools->Add("groups", table_.pool()), pools->Add("new_groups", new_groups_)};
   }
   for (const auto& [id, entry] : table_.entries()) OpenStored(id, entry);
-  scope_.Every(kExpiryNs, [this] {
-    Expire();
+  scope_.Every(kExpiryCheckNs, [this] {
+    CheckExpiry();
     return true;
   });
   for (Task& task : std::exchange(waiting_, {})) task(this, ErrorCode::kNone);
@@ -141,6 +141,7 @@ void Coordinator::Commit(const std::string& group, const MemberRef& who,
       only_marks || restores ? ErrorCode::kNone : MayCommit(group, who, offsets);
   if (error != ErrorCode::kNone || offsets.empty()) return done(error);
   if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
+  NoteCommit(group, offsets);
   RecordOrigins(dependencies_.topics, offsets);
   const size_t growth = table_.GrowthBy(group, offsets);
   std::string record = Encode(OffsetsRecord{
@@ -168,6 +169,7 @@ void Coordinator::CommitPending(const MemberRef& who, PendingOffsetsRecord recor
   if (error != ErrorCode::kNone || record.offsets.empty()) return done(error);
   if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
   record.time_ms = dependencies_.clock.WallMs();
+  NoteCommit(record.group, record.offsets);
   RecordOrigins(dependencies_.topics, record.offsets);
   std::string bytes = Encode(record);
   // Pending offsets stand beside the committed ones, and are rewritten with them.
@@ -292,73 +294,6 @@ void Coordinator::Forget(const std::string& group, std::vector<GoneRecord::Offse
   GoneRecord gone{.group = group, .offsets = std::move(offsets)};
   if (!whole && MayWriteTags()) gone.with_pending.emplace(true);
   Write({Encode(gone)}, std::move(done));
-}
-
-std::optional<Coordinator::Expiry> Coordinator::FindExpiry(const std::string& group) const {
-  const std::optional<int64_t> now_ms = dependencies_.clock.ExpiryMs();
-  const GroupTable::Entry* const entry = table_.Find(group);
-  const auto live = FindLive(group);
-  // A share group that started again at `latest` would skip jobs silently.
-  if (!now_ms || entry == nullptr || entry->share != nullptr ||
-      (live != nullptr && live->group->has_members())) {
-    return std::nullopt;
-  }
-  int64_t used_ms = entry->committed_ms;
-  if (const auto stored = Decode(entry->stored); stored.ok()) {
-    used_ms = std::max(used_ms, std::get<GroupRecord>(*stored).stored_ms);
-  }
-  Expiry expiry{.group = group, .offsets = {}};
-  if (*now_ms - used_ms > options_.offsets_retention_ms) return expiry;
-  for (const auto& [place, offset] : entry->offsets) {
-    // A missing topic may only be unknown to this node so far.
-    const auto topic = dependencies_.topics.Find(offset.topic);
-    if (topic && topic->id != offset.topic_id)
-      expiry.offsets.emplace_back(offset.topic, offset.partition, offset.topic_id);
-  }
-  if (expiry.offsets.empty()) return std::nullopt;
-  return expiry;
-}
-
-// With outdated metadata, the offsets of a new topic would look like those of a deleted one.
-void Coordinator::Expire() {
-  CAIRN_DCHECK_ON(dependencies_.executor);
-  std::vector<Expiry> chosen;
-  for (const auto& [id, entry] : table_.entries()) {
-    if (auto expiry = FindExpiry(id)) chosen.push_back(*std::move(expiry));
-  }
-  if (chosen.empty()) return expiry_duty_.Report(absl::OkStatus());
-  if (is_expiring_) return;
-  is_expiring_ = true;
-  expiry_duty_.MarkDue();
-  dependencies_.topics.Confirm(scope_.Bind([this, all = std::move(chosen)](int64_t version) {
-    is_expiring_ = false;
-    if (dependencies_.topics.version() < version) {
-      return expiry_duty_.Report(absl::UnavailableError("this node's metadata is behind"));
-    }
-    RemoveExpired(all);
-  }));
-}
-
-void Coordinator::RemoveExpired(const std::vector<Expiry>& chosen) {
-  const base::Gather<absl::Status> removals(
-      scope_.Guard([this](const absl::Status& status) { expiry_duty_.Report(status); }));
-  for (const Expiry& expiry : chosen) {
-    if (FindExpiry(expiry.group) != expiry) continue;
-    auto done = removals.Part([group = expiry.group](absl::Status& all, ErrorCode error) {
-      // A group with offsets in an open transaction is still in use.
-      if (error != ErrorCode::kNonEmptyGroup) all.Update(StatusOf(error, group));
-    });
-
-    if (expiry.offsets.empty()) {
-      Forget(expiry.group, {}, std::move(done));
-      continue;
-    }
-    GoneRecord gone{.group = expiry.group};
-    for (const auto& [topic, partition, id] : expiry.offsets) {
-      gone.offsets.push_back({.topic = topic, .partition = partition});
-    }
-    Write({Encode(gone)}, std::move(done));
-  }
 }
 
 // ---- the log ----

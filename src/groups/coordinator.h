@@ -32,6 +32,7 @@
 #include "groups/group.h"
 #include "groups/group_table.h"
 #include "groups/limits.h"
+#include "groups/subscriptions.h"
 #include "security/access.h"
 #include "telemetry/duties.h"
 
@@ -45,7 +46,7 @@ inline constexpr size_t kMaxNewGroups = 1000;
 
 struct CoordinatorOptions {
   GroupOptions group;
-  int64_t offsets_retention_ms = 7LL * 24 * 3600 * 1000;  // after a group's last member has left
+  int64_t offsets_retention_ms = 7LL * 24 * 3600 * 1000;  // of unused offsets and groups
   int32_t min_session_ms = kMinSessionMs;
   int32_t max_session_ms = kMaxSessionMs;
   // For the scheduled jobs of all queues. Shared with the node's metrics.
@@ -74,6 +75,8 @@ class Coordinator final : public GroupStore,
     cluster::SharedPools* pools = nullptr;  // lists the coordinator's pools; may be null
     // True if every node knows the tags of release 0.5 in the records. Empty: they do.
     std::function<bool()> may_write_tags = {};
+    // True if every node expires the offsets of single topics. Empty: they do.
+    std::function<bool()> may_expire_topics = {};
     Coordinators* coordinators = nullptr;  // of this node; share groups require it
     std::shared_ptr<telemetry::DutyTable> duties = nullptr;
   };
@@ -204,22 +207,43 @@ class Coordinator final : public GroupStore,
   // As WriteFor, with the records of a group's members.
   void WriteMembers(const std::string& group, size_t growth, std::vector<std::string> records,
                     Done done);
-  // A group that has expired, or its offsets of topics that were created again.
-  struct Expiry {
-    std::string group;
-    std::vector<std::tuple<std::string, int32_t, base::Uuid>> offsets;  // empty: the whole group
 
-    friend bool operator==(const Expiry&, const Expiry&) = default;
+  // ---- expiry (coordinator_expiry.cc) ----
+  // What one group loses.
+  struct Expiry {
+    bool is_whole = false;
+    std::set<std::tuple<std::string, int32_t, base::Uuid>> offsets = {};
   };
-  std::optional<Expiry> FindExpiry(const std::string& group) const;
-  void Expire();
-  void RemoveExpired(const std::vector<Expiry>& chosen);
+  using Expiries = std::map<std::string, Expiry>;  // by group
+  // Sets the time of leads_ as soon as the cluster allows it. Returns true if it has done that now.
+  bool BeginTopicExpiry();
+  void CheckExpiry();
+  bool HasOffsetsOfDeletedTopics();
+  bool IsDeleted(const std::string& topic, const base::Uuid& id) const;
+  // The time since which a group has had no members. Nullopt if it has some, or had a moment ago.
+  std::optional<int64_t> EmptySinceMs(const std::string& group,
+                                      const GroupTable::Entry& entry) const;
+  bool IsGroupExpired(const std::string& group, const GroupTable::Entry& entry) const;
+  TopicSet FindUnusedTopics(const std::string& group, const GroupTable::Entry& entry) const;
+  // The offsets of deleted topics and of `unused`, apart from those in open transactions.
+  Expiry FindExpiredOffsets(const GroupTable::Entry& entry, const TopicSet& unused) const;
+  Expiries ChooseExpired(bool checks_times);
+  void ConfirmExpired(Expiries chosen);
+  void RemoveExpired(const Expiries& chosen);
+  // Keeps RemoveExpired away from offsets that are on their way to the table.
+  void NoteCommit(const std::string& group, const std::vector<CommittedOffset>& offsets);
 
   const Dependencies dependencies_;
   const CoordinatorOptions options_;
-  const LeadsRecord leads_;
+  LeadsRecord leads_;
   State state_ = State::kLoading;
   bool is_expiring_ = false;
+  int64_t next_expiry_ns_ = 0;
+  // Of the catalog and the table's topics, when no offset belonged to a deleted topic.
+  std::pair<int64_t, int64_t> clean_versions_ = {-1, -1};
+  std::map<std::string, TopicSet> unused_topics_;  // by group, at the last check
+  // By group. It is set while an expiry waits for the earlier writes.
+  std::optional<std::map<std::string, std::set<std::pair<std::string, int32_t>>>> late_commits_;
   telemetry::DutyItem expiry_duty_{dependencies_.duties, telemetry::Duty::kGroupExpiry,
                                    "unused groups and offsets"};
   ErrorCode ended_with_ = ErrorCode::kNone;

@@ -69,6 +69,9 @@ Coordinators::Definition DefineGroupsTopic(const Coordinators::Dependencies& fro
     const auto may_write_tags = [&node = from.node] {
       return Has(node.metadata()->metadata, cluster::feature::kGroupRecordTags);
     };
+    const auto may_expire_topics = [&node = from.node] {
+      return Has(node.metadata()->metadata, cluster::feature::kTopicExpiry);
+    };
     cluster::Tenants& tenants = from.node.tenants();
     const auto admit_group = [&tenants](const std::string& group, const GroupTable& table) {
       const base::Claim claim =
@@ -86,6 +89,7 @@ Coordinators::Definition DefineGroupsTopic(const Coordinators::Dependencies& fro
                                   .admit_group = admit_group,
                                   .pools = &tenants.pools(),
                                   .may_write_tags = may_write_tags,
+                                  .may_expire_topics = may_expire_topics,
                                   .coordinators = all,
                                   .duties = from.node.duties()},
         options, std::move(log), LeadsRecord{.node = from.node.id().value(), .term = term.value()});

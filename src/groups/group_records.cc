@@ -42,6 +42,7 @@ bool operator==(const CommittedOffset& a, const CommittedOffset& b) {
   return Encode(OffsetsRecord{.offsets = {a}}) == Encode(OffsetsRecord{.offsets = {b}});
 }
 bool operator==(const OffsetsRecord& a, const OffsetsRecord& b) { return Encode(a) == Encode(b); }
+bool operator==(const LeadsRecord& a, const LeadsRecord& b) { return Encode(a) == Encode(b); }
 bool operator==(const GoneRecord& a, const GoneRecord& b) { return Encode(a) == Encode(b); }
 
 absl::StatusOr<AnyRecord> Decode(std::string_view bytes) {

@@ -132,12 +132,15 @@ struct OffsetsRecord {
   int64_t committed_ms = 0;
   std::vector<CommittedOffset> offsets;
   kafka::Tagged<std::string> owner = {};  // from here on, the group counts for this user
+  // In a rewrite: the time of the last commit to each topic, in the order of `offsets`.
+  kafka::Tagged<std::vector<int64_t>> topics_ms = {};
 
   static void Fields(auto& self, auto& v) {
     v("group", self.group);
     v("committed_ms", self.committed_ms);
     v("offsets", self.offsets);
     v("owner", self.owner, kafka::FieldRule().Tag(0));
+    v("topics_ms", self.topics_ms, kafka::FieldRule().Tag(1));
   }
   friend bool operator==(const OffsetsRecord& a, const OffsetsRecord& b);
 };
@@ -174,12 +177,15 @@ struct LeadsRecord {
 
   int32_t node = 0;
   int32_t term = 0;
+  // Since this time, the coordinator expires the offsets of single topics (docs/adr/0089).
+  kafka::Tagged<int64_t> topic_expiry_ms = {};
 
   static void Fields(auto& self, auto& v) {
     v("node", self.node);
     v("term", self.term);
+    v("topic_expiry_ms", self.topic_expiry_ms, kafka::FieldRule().Tag(0));
   }
-  friend bool operator==(const LeadsRecord&, const LeadsRecord&) = default;
+  friend bool operator==(const LeadsRecord& a, const LeadsRecord& b);
 };
 
 // The state of a member that uses the classic protocol.

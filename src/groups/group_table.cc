@@ -1,7 +1,9 @@
 #include "groups/group_table.h"
 
+#include <algorithm>
 #include <type_traits>
 
+#include "base/debug_check.h"
 #include "base/status_macros.h"
 #include "groups/share/share_table.h"
 
@@ -100,7 +102,9 @@ absl::Status GroupTable::Apply(std::string_view record) {
       [&]<typename Record>(const Record& one) {
         if constexpr (std::is_same_v<Record, GroupRecord>) {
           ApplyAndCharge(one.id, one, record);
-        } else if constexpr (!std::is_same_v<Record, LeadsRecord>) {
+        } else if constexpr (std::is_same_v<Record, LeadsRecord>) {
+          Apply(one);
+        } else {
           ApplyAndCharge(one.group, one, record);
         }
       },
@@ -137,6 +141,14 @@ size_t GroupTable::GrowthBy(const std::string& group,
   return after > before ? after - before : 0;
 }
 
+// A record without a time comes from an earlier release, and ends the series.
+void GroupTable::Apply(LeadsRecord record) {
+  if (record.topic_expiry_ms && leads_.topic_expiry_ms) {
+    record.topic_expiry_ms.emplace(std::min(*record.topic_expiry_ms, *leads_.topic_expiry_ms));
+  }
+  leads_ = record;
+}
+
 void GroupTable::Apply(const GroupRecord& record, std::string_view bytes) {
   Entry& entry = Open(record.id);
   size_bytes_ += bytes.size() - entry.stored.size();
@@ -150,21 +162,56 @@ void GroupTable::Apply(const OffsetsRecord& record, std::string_view /*bytes*/) 
     size_bytes_ += record.owner->size() - entry.owner.size();
     entry.owner = *record.owner;
   }
+
+  const std::string* topic = nullptr;
+  size_t topics = 0;
   for (const CommittedOffset& offset : record.offsets) {
+    if (topic == nullptr || *topic != offset.topic) ++topics;
+    topic = &offset.topic;
     if (!MeetsCondition(entry, offset)) continue;
-    Store(entry, offset);
+
+    const bool has_own_time = record.topics_ms && topics <= record.topics_ms->size();
+    Store(entry, offset, has_own_time ? (*record.topics_ms)[topics - 1] : record.committed_ms);
     // A copy is no newer than a transaction that is open here.
     if (!offset.replaces) DropPending(entry, offset, INT64_MAX);
   }
 }
 
-void GroupTable::Store(Entry& entry, const CommittedOffset& offset) {
+void GroupTable::Store(Entry& entry, const CommittedOffset& offset, int64_t time_ms) {
   const auto [place, is_new] = entry.offsets.try_emplace({offset.topic, offset.partition});
+  if (is_new || place->second.topic_id != offset.topic_id) {
+    if (!is_new) ReleaseTopic(place->second.topic_id);
+    UsedTopic& used =
+        used_topics_.try_emplace(offset.topic_id, UsedTopic{offset.topic}).first->second;
+    if (used.offsets == 0) ++used_topics_version_;
+    ++used.offsets;
+  }
+  entry.topics_ms[offset.topic] = time_ms;
+
   const size_t before = is_new ? 0 : SizeOf(place->second);
   place->second = offset;
   place->second.replaces.reset();
   entry.offset_bytes += SizeOf(offset) - before;
   size_bytes_ += SizeOf(offset) - before;
+}
+
+void GroupTable::Remove(Entry& entry, Offsets::iterator offset) {
+  const auto node = entry.offsets.extract(offset);
+  const CommittedOffset& removed = node.mapped();
+  entry.offset_bytes -= SizeOf(removed);
+  size_bytes_ -= SizeOf(removed);
+  ReleaseTopic(removed.topic_id);
+
+  const auto next = entry.offsets.lower_bound({removed.topic, INT32_MIN});
+  const bool was_last = next == entry.offsets.end() || next->first.first != removed.topic;
+  if (was_last) entry.topics_ms.erase(removed.topic);
+}
+
+void GroupTable::ReleaseTopic(const base::Uuid& id) {
+  const auto used = used_topics_.find(id);
+  CAIRN_DCHECK(used != used_topics_.end(), "each stored offset counts for its topic");
+  --used->second.offsets;
+  if (used->second.offsets == 0) used_topics_.erase(used);
 }
 
 // ---- transactions ----
@@ -259,7 +306,7 @@ void GroupTable::Apply(const TransactionEndRecord& record, std::string_view /*by
   if (record.commit && record.number == producer.number) {
     entry.committed_ms = record.time_ms;
     for (const auto& [place, offset] : producer.pending) {
-      Store(entry, offset);
+      Store(entry, offset, record.time_ms);
       DropPending(entry, offset, producer.time_ms);
     }
   }
@@ -284,12 +331,10 @@ void GroupTable::Apply(const GoneRecord& record, std::string_view /*bytes*/) {
       DropPending(entry->second, {.topic = gone.topic, .partition = gone.partition}, INT64_MAX);
     }
     const auto offset = offsets.find({gone.topic, gone.partition});
-    if (offset == offsets.end()) continue;
-    entry->second.offset_bytes -= SizeOf(offset->second);
-    size_bytes_ -= SizeOf(offset->second);
-    offsets.erase(offset);
+    if (offset != offsets.end()) Remove(entry->second, offset);
   }
   if (!record.offsets.empty()) return;
+  for (const auto& [place, offset] : offsets) ReleaseTopic(offset.topic_id);
   size_bytes_ -= entry->second.size_bytes;
   entries_.erase(entry);
 }
@@ -320,29 +365,49 @@ const GroupTable::Entry* GroupTable::Find(const std::string& group) const {
   return entry == entries_.end() ? nullptr : &entry->second;
 }
 
+std::vector<OffsetsRecord> GroupTable::OffsetRecords(const std::string& group,
+                                                     const Entry& entry) const {
+  std::vector<OffsetsRecord> records;
+  const auto begin_record = [&] {
+    records.push_back({.group = group, .committed_ms = entry.committed_ms});
+  };
+
+  for (const auto& [place, offset] : entry.offsets) {
+    if (records.empty() || records.back().offsets.size() == kOffsetsPerRecord) begin_record();
+    OffsetsRecord& record = records.back();
+    const bool begins_topic = record.offsets.empty() || record.offsets.back().topic != offset.topic;
+    if (begins_topic && topic_expiry_ms()) {
+      if (!record.topics_ms) record.topics_ms.emplace();
+      record.topics_ms->push_back(entry.topics_ms.at(offset.topic));
+    }
+    record.offsets.push_back(offset);
+  }
+
+  if (!entry.owner.empty()) {
+    if (records.empty()) begin_record();
+    records.back().owner.emplace(entry.owner);
+  }
+  return records;
+}
+
 std::vector<std::string> GroupTable::RecordsBehind(std::string& after, size_t max_bytes) const {
   std::vector<std::string> records;
   size_t bytes = 0;
   const auto add = [&](std::string record) {
     bytes += records.emplace_back(std::move(record)).size();
   };
-  auto next = entries_.upper_bound(after);
-  for (; next != entries_.end() && bytes < max_bytes; ++next) {
+  if (after.empty() && topic_expiry_ms()) add(Encode(leads_));
+
+  // A group's id may be empty, too, so no part ends with that group.
+  auto next = after.empty() ? entries_.begin() : entries_.upper_bound(after);
+  for (; next != entries_.end() && (bytes < max_bytes || after.empty()); ++next) {
     const auto& [group, entry] = *next;
     if (!entry.stored.empty()) add(entry.stored);
     for (const auto& [id, consumer] : entry.consumers) add(consumer);
     if (entry.share != nullptr) {
       for (std::string& record : entry.share->Records()) add(std::move(record));
     }
-    OffsetsRecord offsets{.group = group, .committed_ms = entry.committed_ms};
-    for (const auto& [place, offset] : entry.offsets) {
-      offsets.offsets.push_back(offset);
-      if (offsets.offsets.size() < kOffsetsPerRecord) continue;
-      add(Encode(offsets));
-      offsets.offsets.clear();
-    }
-    if (!entry.owner.empty()) offsets.owner.emplace(entry.owner);
-    if (!offsets.offsets.empty() || offsets.owner) add(Encode(offsets));
+    for (const OffsetsRecord& record : OffsetRecords(group, entry)) add(Encode(record));
     for (const auto& [id, producer] : entry.producers) {
       add(Encode(TransactionEndRecord{
           .group = group, .producer = id, .number = producer.ended, .time_ms = producer.time_ms}));

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -44,7 +45,8 @@ class GroupTable final : public broker::StateLog::State {
     size_t consumer_bytes = 0;  // of these
     int64_t committed_ms = 0;   // of the last commit
     Offsets offsets;
-    size_t offset_bytes = 0;  // approximate size of the offsets as records
+    size_t offset_bytes = 0;                   // approximate size of the offsets as records
+    std::map<std::string, int64_t> topics_ms;  // of the last commit to each topic of `offsets`
     std::map<int64_t, Producer> producers;
     // Only in a share group. A shared_ptr, so that the type may be incomplete.
     std::shared_ptr<ShareTable> share;
@@ -58,6 +60,12 @@ class GroupTable final : public broker::StateLog::State {
     size_t pending_bytes() const;
   };
 
+  // A topic in which groups have committed offsets.
+  struct UsedTopic {
+    std::string name;
+    size_t offsets = 0;
+  };
+
   // Applies the next record. Errors: those of Decode.
   absl::Status Apply(std::string_view record) override;
   // Between these calls, changes of deliveries are only collected. Most of a busy log consists of
@@ -67,6 +75,11 @@ class GroupTable final : public broker::StateLog::State {
 
   const std::map<std::string, Entry>& entries() const { return entries_; }
   const Entry* Find(const std::string& group) const;
+  const std::map<base::Uuid, UsedTopic>& used_topics() const { return used_topics_; }
+  // Changes whenever used_topics() gets another topic.
+  int64_t used_topics_version() const { return used_topics_version_; }
+  // Since when all coordinators of this log have expired the offsets of single topics.
+  std::optional<int64_t> topic_expiry_ms() const { return leads_.topic_expiry_ms; }
   // Whether the group has the marker of this transaction, or a later one.
   bool HasEnded(const std::string& group, int64_t producer, int64_t number) const;
   // Whether the group has offsets of a later request of this producer. Then it ignores a record
@@ -106,13 +119,21 @@ class GroupTable final : public broker::StateLog::State {
   void Apply(const Record& of_share_group, std::string_view bytes);
   absl::Status ApplyShareRecord(std::string_view record);
   Producer& OpenProducer(Entry& entry, int64_t id, int64_t now_ms);
-  void Store(Entry& entry, const CommittedOffset& offset);
+  void Apply(LeadsRecord record);
+  void Store(Entry& entry, const CommittedOffset& offset, int64_t time_ms);
+  void Remove(Entry& entry, Offsets::iterator offset);
+  void ReleaseTopic(const base::Uuid& id);
+  // The records of a rewrite for the group's committed offsets and its owner.
+  std::vector<OffsetsRecord> OffsetRecords(const std::string& group, const Entry& entry) const;
   // Of two commits for a partition, the later one wins.
   void DropPending(Entry& entry, const CommittedOffset& newer, int64_t before_ms);
   void ClearPending(Producer& producer);
   void ForgetConsumer(Entry& entry, const std::string& id);
 
   std::map<std::string, Entry> entries_;  // by group
+  std::map<base::Uuid, UsedTopic> used_topics_;
+  int64_t used_topics_version_ = 0;
+  LeadsRecord leads_;  // the last one, with the earliest time of an unbroken series
   size_t size_bytes_ = 0;
   bool is_loading_ = false;
   std::map<std::string, std::vector<std::string>, std::less<>> collected_;  // by DeliveriesKeyOf

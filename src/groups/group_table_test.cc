@@ -61,6 +61,34 @@ TEST_F(GroupTableTest, WhatIsWrittenAnewIsTheSame) {
   }
 }
 
+TEST_F(GroupTableTest, ARewriteKeepsTheTimesOfTopicsAndTheGroupWithoutAName) {
+  Apply(LeadsRecord{.topic_expiry_ms = 5});
+  Apply(LeadsRecord{.topic_expiry_ms = 6});
+  for (const std::string group : {"", "a"}) {
+    OffsetsRecord orders{.group = group, .committed_ms = 10};
+    for (int32_t i = 0; i < 1500; ++i)
+      orders.offsets.push_back({.topic = "orders", .partition = i});
+    Apply(orders);
+    Apply(OffsetsRecord{.group = group, .committed_ms = 20, .offsets = {{.topic = "refunds"}}});
+  }
+
+  GroupTable copy;
+  std::string after;
+  do {
+    for (const std::string& record : table_.RecordsBehind(after, 1)) {
+      ASSERT_TRUE(copy.Apply(record).ok());
+    }
+  } while (!after.empty());
+
+  EXPECT_EQ(copy.topic_expiry_ms(), 5);
+  ASSERT_EQ(copy.entries().size(), 2u);
+  for (const auto& [group, entry] : copy.entries()) {
+    EXPECT_EQ(entry.committed_ms, 20);
+    EXPECT_THAT(entry.topics_ms,
+                testing::ElementsAre(testing::Pair("orders", 10), testing::Pair("refunds", 20)));
+  }
+}
+
 TEST_F(GroupTableTest, ADeletedOffsetDoesNotReturnWithItsTransaction) {
   for (const int32_t partition : {0, 1}) {
     Apply(PendingOffsetsRecord{

@@ -387,7 +387,8 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
      SetInteger<&C::group_max_session_timeout_ms, 10, 86'400'000>,
      ShowInteger<&C::group_max_session_timeout_ms>},
     {"group_offsets_retention_ms", "MS",
-     "Time after which a consumer group without members is deleted, along with its offsets",
+     "Time after which a consumer group without members is deleted, and after which a group loses "
+     "the offsets of a topic that it neither subscribes to nor commits for",
      SetInteger<&C::group_offsets_retention_ms, 60'000, 3'650LL * 24 * 3600 * 1000>,
      ShowInteger<&C::group_offsets_retention_ms>},
     {"transaction_max_timeout_ms", "MS", "Longest transaction timeout that a producer may request",

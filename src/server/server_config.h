@@ -76,7 +76,7 @@ struct ServerConfig {
   int64_t group_initial_delay_ms = 500;
   int32_t group_min_session_timeout_ms = 6'000;
   int32_t group_max_session_timeout_ms = 1'800'000;
-  int64_t group_offsets_retention_ms = 7LL * 24 * 3600 * 1000;  // once a group has no members
+  int64_t group_offsets_retention_ms = 7LL * 24 * 3600 * 1000;  // of unused groups and offsets
   int64_t transaction_max_timeout_ms = 3'600'000;
   int64_t transactional_id_retention_ms = 7LL * 24 * 3600 * 1000;
 

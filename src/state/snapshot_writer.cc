@@ -107,6 +107,7 @@ void SnapshotWriter::ReadMetadata() {
 
 void SnapshotWriter::ReadNextGroup() {
   if (unread_groups_.empty()) {
+    ForgetDeletedTopics();
     const bool is_recent = dependencies_.node->clock().WallMs() - written_ms_ < kSnapshotRefreshMs;
     if (is_recent && Fingerprint(snapshot_) == written_) return End(absl::OkStatus());
     return snapshot_.state.offsets->empty() ? Put() : ReadLogEnds();
@@ -135,6 +136,16 @@ void SnapshotWriter::TakeOffsets(const std::string& group, const groups::Offsets
         static_cast<uint64_t>(one.offset), base::IsUtf8(one.metadata) ? one.metadata : "",
         one.of_queue.value_or(false), one.finished.value_or("")};
   }
+}
+
+// A topic loses its offsets with its deletion, so a restore must use an earlier snapshot.
+void SnapshotWriter::ForgetDeletedTopics() {
+  const auto view = dependencies_.node->metadata();
+  std::erase_if(snapshot_.topic_ids, [&view](const auto& known) {
+    const cluster::Topic* const topic = view->metadata.FindTopic(known.first);
+    return topic == nullptr || topic->id.ToString() != known.second;
+  });
+  KeepListedTopics(snapshot_);
 }
 
 void SnapshotWriter::ReadLogEnds() {

@@ -47,6 +47,7 @@ class SnapshotWriter {
   void ReadMetadata();
   void ReadNextGroup();
   void TakeOffsets(const std::string& group, const groups::OffsetsAnswer& answer);
+  void ForgetDeletedTopics();
   void ReadLogEnds();
   void Put();
   void DeleteExpired(SnapshotList expired);

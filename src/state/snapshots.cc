@@ -58,4 +58,16 @@ std::optional<std::string> FindTopicBehind(const Document& snapshot, const LogEn
   return std::nullopt;
 }
 
+void KeepListedTopics(Document& snapshot) {
+  ClusterState& state = snapshot.state;
+  const auto& ids = snapshot.topic_ids;
+  std::erase_if(*state.topics, [&](const auto& topic) { return !ids.contains(topic.first); });
+  if (!state.offsets) return;
+
+  for (auto& [group, offsets] : *state.offsets) {
+    std::erase_if(offsets, [&](const auto& one) { return !ids.contains(one.first.first); });
+  }
+  std::erase_if(*state.offsets, [](const auto& group) { return group.second.empty(); });
+}
+
 }  // namespace cairn::state

@@ -33,4 +33,7 @@ std::string Fingerprint(const Document& snapshot);
 // The id of a topic in `held` that ends before the snapshot's log ends; nullopt if there is none.
 std::optional<std::string> FindTopicBehind(const Document& snapshot, const LogEnds& held);
 
+// Removes the topics that `topic_ids` does not list, with their offsets.
+void KeepListedTopics(Document& snapshot);
+
 }  // namespace cairn::state

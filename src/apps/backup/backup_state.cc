@@ -1,6 +1,7 @@
 #include "apps/backup/backup_state.h"
 
 #include <algorithm>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -22,15 +23,9 @@ namespace {
 constexpr int64_t kOpenTransactionWaitMs = 10'000;
 
 void KeepBackedUpTopics(state::Document& snapshot, bool is_whole) {
+  state::KeepListedTopics(snapshot);
   state::ClusterState& state = snapshot.state;
-  const auto& ids = snapshot.topic_ids;
-  std::erase_if(*state.topics, [&](const auto& topic) { return !ids.contains(topic.first); });
-  if (!state.offsets) return;
-  for (auto& [group, offsets] : *state.offsets) {
-    std::erase_if(offsets, [&](const auto& one) { return !ids.contains(one.first.first); });
-  }
-  std::erase_if(*state.offsets, [](const auto& group) { return group.second.empty(); });
-  if (is_whole || !state.groups) return;
+  if (is_whole || !state.offsets || !state.groups) return;
   std::erase_if(*state.groups,
                 [&](const auto& one) { return !state.offsets->contains(one.first); });
 }
@@ -45,13 +40,17 @@ absl::StatusOr<state::Document> TakeSnapshot(const std::shared_ptr<Client>& clie
   CAIRN_ASSIGN_OR_RETURN(state::StateReading read, ReadCairnState(client, request));
   warnings.insert(warnings.end(), read.warnings.begin(), read.warnings.end());
   state::Document snapshot{.state = std::move(read.state)};
+  CAIRN_ASSIGN_OR_RETURN(const auto topics, Admin(client).ListTopics());
+  std::set<std::string> existing;
+  for (const TopicInfo& topic : topics) existing.insert(topic.id);
   for (const TopicInfo& topic : backup.topics) {
-    if (!broker::IsInternalName(topic.name)) snapshot.topic_ids[topic.name] = topic.id;
+    // A topic loses its offsets with its deletion, so a restore must use an earlier snapshot.
+    if (broker::IsInternalName(topic.name) || !existing.contains(topic.id)) continue;
+    snapshot.topic_ids[topic.name] = topic.id;
   }
   KeepBackedUpTopics(snapshot, backup.is_whole);
   if (!snapshot.state.offsets || snapshot.state.offsets->empty()) return snapshot;
   // Results may also be in a partition that was created meanwhile, or that another run backs up.
-  CAIRN_ASSIGN_OR_RETURN(const auto topics, Admin(client).ListTopics());
   for (const TopicInfo& topic : topics) {
     if (broker::IsInternalName(topic.name)) continue;
     if (!backup.is_whole && backup.list.Find(topic.name) == nullptr) continue;
