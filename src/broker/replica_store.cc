@@ -10,6 +10,7 @@
 
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/birth_term.h"
 #include "broker/compaction_settings.h"
 #include "broker/producer_snapshot.h"
 #include "env/files.h"
@@ -25,19 +26,6 @@ constexpr int kPartitionBits = 16;
 // The first entry of every group; the same bytes on every replica that writes it.
 constexpr Term kFirstTerm{1};
 constexpr Index kFirstIndex{1};
-
-// The term in which a replica is made that may write the first entry: the seconds from 2020 until
-// the topic was created. A partition has far fewer elections than seconds. So when a topic is
-// deleted and another one gets its name, all terms of its records are above those of the old topic,
-// and clients of Kafka that have read the old one are told that what they know has no place in the
-// new one.
-Term BirthTerm(const ReplicaSpec& spec) {
-  constexpr int64_t k2020Ms = 1'577'836'800'000;
-  // 34 years. Half of all terms are left for elections, also after a clock was wrong.
-  constexpr int64_t kLastBirth = std::numeric_limits<int32_t>::max() / 2;
-  const int64_t seconds = (spec.topic.created_ms - k2020Ms) / 1000;
-  return Term(static_cast<int32_t>(std::clamp<int64_t>(seconds, kFirstTerm.value(), kLastBirth)));
-}
 
 template <typename T>
 std::optional<T> ParseNumber(std::string_view digits) {
@@ -258,7 +246,7 @@ absl::Status ReplicaStore::RemoveTopicDirectory(const std::string& path) {
 absl::Status ReplicaStore::CheckNeverUsed(const ReplicaSpec& spec) const {
   CAIRN_ASSIGN_OR_RETURN(const auto known, stable_.Load(spec.group));
   // Up to 0.1 replicas were made in the first term.
-  const bool took_part = known.term > kFirstTerm && known.term != BirthTerm(spec);
+  const bool took_part = known.term > kFirstTerm && known.term != BirthTerm(spec.topic.created_ms);
   if (took_part || known.vote.value() != 0) {
     return absl::DataLossError(base::StrCat(
         PathOf(spec), " is missing, but this node was a member of its group up to term ",
@@ -275,7 +263,7 @@ absl::Status ReplicaStore::Create(const ReplicaSpec& spec) {
   // Before the log has the entry: a log whose configuration the store does not know is damaged.
   if (!spec.founders.empty()) {
     consensus::StableStore::Changes changes(spec.group);
-    changes.SetVote(BirthTerm(spec), NodeId());
+    changes.SetVote(BirthTerm(spec.topic.created_ms), NodeId());
     changes.SetConfiguration(kFirstIndex, kFirstTerm, spec.founders);
     CAIRN_RETURN_IF_ERROR(stable_.WriteNow(std::move(changes)));
   }

@@ -161,8 +161,10 @@ class AnyGroup {
   // ---- for kinds whose members know topics only by name ----
   // Starts a rebalance if a subscribed topic was deleted and created again.
   virtual void WatchTopics(const TopicCatalog& /*catalog*/, int64_t /*now_ns*/) {}
-  // Removes the offsets of topics that were deleted since the last assignment.
-  virtual void RemoveStaleOffsets(std::vector<CommittedOffset>& /*offsets*/) const {}
+  // True if the member's assignment has an earlier topic with the name of the offset's topic.
+  virtual bool HasEarlierTopic(const MemberRef& /*who*/, const CommittedOffset& /*offset*/) const {
+    return false;
+  }
 
   // Returns the equivalent classic group, if this one should become that now.
   virtual std::optional<GroupRecord> Downgrade() const { return std::nullopt; }

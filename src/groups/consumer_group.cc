@@ -265,6 +265,17 @@ bool ConsumerGroup::OwnsSince(const MemberRef& who,
   });
 }
 
+bool ConsumerGroup::HasEarlierTopic(const MemberRef& who, const CommittedOffset& offset) const {
+  const auto member = members_.find(who.member);
+  if (member == members_.end()) return false;
+  const std::map<Place, int32_t>& held = member->second.assignment_epochs;
+  if (held.contains({offset.topic_id, offset.partition})) return false;
+
+  return std::ranges::any_of(known_names_, [&](const auto& topic) {
+    return topic.second == offset.topic && held.contains({topic.first, offset.partition});
+  });
+}
+
 // ---- assigning partitions ----
 
 bool ConsumerGroup::TopicsHaveChanged() {
@@ -293,6 +304,7 @@ void ConsumerGroup::Retarget() {
     }
   }
   topics_version_ = catalog_.version();
+  RememberNames();
   assignor_ = ChooseAssignor();
   std::vector<Places> targets = assignor_ == kByRange ? ShareByRange() : ShareUniformly();
   CAIRN_DCHECK(targets.size() == members_.size(), "each member gets one target");
@@ -303,6 +315,14 @@ void ConsumerGroup::Retarget() {
     member.target = std::move(*target++);
   }
   if (differs) ++epoch_;
+}
+
+void ConsumerGroup::RememberNames() {
+  std::erase_if(known_names_, [this](const auto& topic) {
+    const auto held = holders_.lower_bound({topic.first, 0});
+    return held == holders_.end() || held->first.first != topic.first;
+  });
+  known_names_.merge(TopicNames());
 }
 
 std::vector<Places> ConsumerGroup::ShareUniformly() const {

@@ -117,6 +117,7 @@ class ConsumerGroup final : public AnyGroup {
   ErrorCode MayCommit(const MemberRef& who, int64_t /*now_ns*/) override { return MayCommit(who); }
   // True if the member has had the partitions of these offsets ever since the epoch that it names.
   bool OwnsSince(const MemberRef& who, const std::vector<CommittedOffset>& offsets) const;
+  bool HasEarlierTopic(const MemberRef& who, const CommittedOffset& offset) const override;
 
   // ---- members of the classic protocol ----
   // `new_id` becomes the id of a member that has none.
@@ -170,6 +171,7 @@ class ConsumerGroup final : public AnyGroup {
   void Remove(const std::string& id);
   bool TopicsHaveChanged();
   void Retarget();
+  void RememberNames();
   std::string ChooseAssignor() const;
   std::vector<Places> ShareByRange() const;
   std::vector<Places> ShareUniformly() const;
@@ -196,6 +198,8 @@ class ConsumerGroup final : public AnyGroup {
   int64_t topics_version_ = -1;                              // of the catalog
   std::set<std::string> changed_;                            // members, since the last Save
   int64_t next_poll_ns_ = kNever;
+  // Of the subscribed topics, and of earlier ones whose partitions a member still has.
+  std::map<base::Uuid, std::string> known_names_;
 
   int64_t saves_begun_ = 0;
   int64_t saves_done_ = 0;

@@ -119,6 +119,24 @@ ErrorCode Coordinator::MayCommit(const std::string& group, const MemberRef& who,
   return still_owns ? ErrorCode::kNone : error;
 }
 
+ErrorCode Coordinator::CheckTopicOf(const CommittedOffset& offset, const std::string& group,
+                                    const MemberRef& who) {
+  const std::shared_ptr<Live> live = FindLive(group);
+  const bool is_stale =
+      (live != nullptr && live->group->HasEarlierTopic(who, offset)) ||
+      dependencies_.topics.IsEpochOfEarlierTopic(offset.topic, offset.partition, offset.epoch);
+  if (!is_stale) return ErrorCode::kNone;
+  if (who.member.empty()) return ErrorCode::kUnknownTopicOrPartition;
+
+  // A member would repeat its commit after a retriable error, and delay the rebalance.
+  WatchTopics(group);
+  const ConsumerGroup* const consumers = ConsumersOf(live);
+  if (consumers == nullptr) return ErrorCode::kRebalanceInProgress;
+  const auto member = consumers->members().find(who.member);
+  const bool is_classic = member != consumers->members().end() && member->second.is_classic();
+  return is_classic ? ErrorCode::kRebalanceInProgress : ErrorCode::kUnknownMember;
+}
+
 bool Coordinator::HasRoomForOffsets(const std::string& group, size_t growth,
                                     size_t record_bytes) const {
   const GroupTable::Entry* entry = table_.Find(group);
@@ -165,8 +183,12 @@ void Coordinator::CommitPending(const MemberRef& who, PendingOffsetsRecord recor
   // Producers take these two for fatal. The member's generation is still current in the first.
   if (error == ErrorCode::kRebalanceInProgress) error = ErrorCode::kNone;
   if (error == ErrorCode::kStaleMemberEpoch) error = ErrorCode::kIllegalGeneration;
-  Sift(record.group, record.offsets);
   if (error != ErrorCode::kNone || record.offsets.empty()) return done(error);
+  const auto is_stale = [&](const CommittedOffset& offset) {
+    return CheckTopicOf(offset, record.group, who) != ErrorCode::kNone;
+  };
+  // The producer aborts its transaction after this error, and continues.
+  if (std::ranges::any_of(record.offsets, is_stale)) return done(ErrorCode::kIllegalGeneration);
   if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
   record.time_ms = dependencies_.clock.WallMs();
   NoteCommit(record.group, record.offsets);

@@ -103,15 +103,17 @@ class Coordinator final : public GroupStore,
   ErrorCode Heartbeat(const std::string& group, const MemberRef& who);
   // Begins a rebalance if a topic was created again, without waiting for a heartbeat.
   void WatchTopics(const std::string& group);
-  // For clients that know topics only by name: removes the offsets of topics that were deleted
-  // since the group's last assignment.
-  void Sift(const std::string& group, std::vector<CommittedOffset>& offsets) const;
+  // For clients that know topics only by name. Returns an error if the offset is a position in an
+  // earlier topic of that name; the sender's client survives that error (docs/adr/0088).
+  ErrorCode CheckTopicOf(const CommittedOffset& offset, const std::string& group,
+                         const MemberRef& who);
   ErrorCode Leave(const std::string& group, const MemberRef& who);
   // Handles a heartbeat of the KIP-848 protocol.
   void Beat(const std::string& group, ConsumerBeat beat, ConsumerDone done);
   void Commit(const std::string& group, const MemberRef& who, std::vector<CommittedOffset> offsets,
               Done done);
-  // As Commit, in a transaction. Errors: also kTransactionAbortable when that has ended.
+  // As Commit, in a transaction. Errors: also kTransactionAbortable when that has ended;
+  // kIllegalGeneration if an offset fails CheckTopicOf.
   void CommitPending(const MemberRef& who, PendingOffsetsRecord record, Done done);
   // Stores a transaction's marker, unless the group has it. A marker without offsets that exceeds
   // the share of `user`, or of the group's owner, is only remembered (docs/adr/0058).

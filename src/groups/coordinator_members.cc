@@ -174,10 +174,6 @@ void Coordinator::Sync(const std::string& group, const SyncRequest& request, Syn
   Schedule(live);
 }
 
-void Coordinator::Sift(const std::string& group, std::vector<CommittedOffset>& offsets) const {
-  if (const auto live = FindLive(group); live != nullptr) live->group->RemoveStaleOffsets(offsets);
-}
-
 void Coordinator::WatchTopics(const std::string& group) {
   const std::shared_ptr<Live> live = FindLive(group);
   if (live == nullptr || live->group->state_name() != ToString(GroupState::kStable)) return;

@@ -65,6 +65,10 @@ class MemoryCatalog final : public TopicCatalog {
     const auto topic = topics_.find(name);
     return topic == topics_.end() ? std::nullopt : std::optional(topic->second);
   }
+  bool IsEpochOfEarlierTopic(std::string_view /*name*/, int32_t /*partition*/,
+                             int32_t epoch) const override {
+    return epoch == kEarlierEpoch;
+  }
   int64_t version() const override { return version_; }
   void Confirm(absl::AnyInvocable<void(int64_t)> done) const override { done(version_ + lag); }
 
@@ -78,6 +82,7 @@ class MemoryCatalog final : public TopicCatalog {
     topics_.erase(name);
   }
 
+  static constexpr int32_t kEarlierEpoch = 77;
   int64_t lag = 0;  // the changes that this node has not applied yet
 
  private:

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/escaped_name.h"
+#include "broker/birth_term.h"
 #include "broker/restore_hold.h"
 #include "cluster/plan/features.h"
 #include "cluster/plan/share_settings.h"
@@ -35,6 +36,20 @@ class NodeTopics final : public TopicCatalog {
     const auto view = node_.metadata();
     const cluster::Topic* topic = view->metadata.FindTopic(name);
     return topic != nullptr && broker::IsHeldForRestore(topic->settings);
+  }
+  bool IsEpochOfEarlierTopic(std::string_view name, int32_t partition,
+                             int32_t epoch) const override {
+    const auto view = node_.metadata();
+    const cluster::Topic* topic = view->metadata.FindTopic(name);
+    if (topic == nullptr || !broker::IsEpochOfOlderTopic(epoch, topic->created_ms)) return false;
+
+    // Positions in the original stay valid in a mirror topic and in a restored one.
+    const auto index = static_cast<size_t>(partition);
+    const bool has_restored_records =
+        index < topic->partitions.size() && topic->partitions[index].restored_end != Offset();
+    const bool is_copy = topic->settings.mirror || !topic->restored_from.empty() ||
+                         broker::IsHeldForRestore(topic->settings) || has_restored_records;
+    return !is_copy;
   }
   int64_t version() const override {
     return static_cast<int64_t>(node_.metadata()->applied.value());

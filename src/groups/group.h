@@ -77,8 +77,8 @@ class Group final : public AnyGroup {
     if (shared_topics_.generation() != generation_) shared_topics_.Note(Record(0), catalog);
     if (shared_topics_.HaveChanged(catalog)) ShareAnew(now_ns);
   }
-  void RemoveStaleOffsets(std::vector<CommittedOffset>& offsets) const override {
-    shared_topics_.Sift(offsets);
+  bool HasEarlierTopic(const MemberRef& who, const CommittedOffset& offset) const override {
+    return members_.contains(who.member) && shared_topics_.HasEarlierTopic(offset);
   }
 
   void Poll(int64_t now_ns) override;

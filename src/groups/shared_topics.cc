@@ -32,11 +32,9 @@ bool SharedTopics::HaveChanged(const TopicCatalog& catalog) {
   return changed;
 }
 
-void SharedTopics::Sift(std::vector<CommittedOffset>& offsets) const {
-  std::erase_if(offsets, [this](const CommittedOffset& offset) {
-    const auto known = ids_.find(offset.topic);
-    return known != ids_.end() && known->second != offset.topic_id;
-  });
+bool SharedTopics::HasEarlierTopic(const CommittedOffset& offset) const {
+  const auto known = ids_.find(offset.topic);
+  return known != ids_.end() && known->second != offset.topic_id;
 }
 
 }  // namespace cairn::groups

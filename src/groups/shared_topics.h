@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <vector>
 
 #include "base/uuid.h"
 #include "groups/group_records.h"
@@ -26,8 +25,8 @@ class SharedTopics {
 
   // Whether a topic was created again since.
   bool HaveChanged(const TopicCatalog& catalog);
-  // Leaves out offsets of which nobody can tell to which of the two topics they belong.
-  void Sift(std::vector<CommittedOffset>& offsets) const;
+  // Whether they have shared another topic with the name of the offset's topic.
+  bool HasEarlierTopic(const CommittedOffset& offset) const;
 
  private:
   int32_t generation_ = -1;

@@ -38,17 +38,15 @@ TEST(SharedTopicsTest, ATopicThatIsCreatedAgainIsAnotherUntilTheNextGeneration) 
   EXPECT_TRUE(topics.HaveChanged(catalog));
   EXPECT_TRUE(topics.HaveChanged(catalog)) << "until they have shared";
 
-  std::vector<CommittedOffset> offsets = {old, old, old};
-  offsets[1].topic_id = catalog.topic->id;
-  offsets[2].topic = "others";
-  topics.Sift(offsets);
-  ASSERT_EQ(offsets.size(), 2u);
-  EXPECT_EQ(offsets[0].topic_id, before.id);
-  EXPECT_EQ(offsets[1].topic, "others");
+  const CommittedOffset current{.topic = "orders", .topic_id = catalog.topic->id};
+  EXPECT_TRUE(topics.HasEarlierTopic(current));
+  EXPECT_FALSE(topics.HasEarlierTopic(old));
+  EXPECT_FALSE(topics.HasEarlierTopic({.topic = "others", .topic_id = before.id}));
 
   ++group.generation;
   topics.Note(group, catalog);
   EXPECT_FALSE(topics.HaveChanged(catalog));
+  EXPECT_FALSE(topics.HasEarlierTopic(current));
 }
 
 }  // namespace

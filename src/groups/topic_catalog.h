@@ -26,6 +26,11 @@ class TopicCatalog {
   virtual int32_t MirrorEpochOf(std::string_view /*name*/) const { return 0; }
   // Whether a restore keeps groups away from the topic. No member has a position in it then.
   virtual bool IsHeld(std::string_view /*name*/) const { return false; }
+  // Whether the leader epoch proves that a position was read from an earlier topic of this name.
+  virtual bool IsEpochOfEarlierTopic(std::string_view /*name*/, int32_t /*partition*/,
+                                     int32_t /*epoch*/) const {
+    return false;
+  }
   // Changes whenever a topic may have changed.
   virtual int64_t version() const = 0;
   // Calls `done`, on any thread, with a version that includes every change before this call. May

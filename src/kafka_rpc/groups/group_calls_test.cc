@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/birth_term.h"
 #include "kafka/subscription.h"
 #include "kafka_rpc/kafka_server_testing.h"
 
@@ -80,9 +81,39 @@ TEST_F(GroupCallsTest, ATopicThatIsCreatedAgainHasNoOffsetsAndIsSharedAnew) {
   const Member member = Join(client, "billing", kafka::EncodeSubscription({"orders"}));
   EXPECT_EQ(Commit(client, "billing", member, 7), 0);
   Recreate("orders");
-  EXPECT_EQ(Commit(client, "billing", member, 9), 0) << "of the old topic, as far as anybody knows";
+  EXPECT_EQ(Commit(client, "billing", member, 9), Code(ErrorCode::kRebalanceInProgress));
   EXPECT_EQ(Committed(client, "billing"), -1);
   EXPECT_EQ(Heartbeat(client, "billing", member), Code(ErrorCode::kRebalanceInProgress));
+}
+
+TEST_F(GroupCallsTest, EachOffsetOfACommitIsStoredOrGetsAnError) {
+  CreateTopic("orders", 4);
+  AwaitCoordinator("billing");
+  TestClient client(address_);
+  const int64_t created_ms = node_->metadata()->metadata.FindTopic("orders")->created_ms;
+  const int32_t birth = broker::BirthTerm(created_ms).value();
+
+  kafka::OffsetCommitRequest commit;
+  commit.group = "billing";
+  commit.topics = {{.name = "orders",
+                    .partitions = {{.partition = 9, .offset = 1},
+                                   {.partition = 0, .offset = 1, .leader_epoch = birth + 1},
+                                   {.partition = 1, .offset = 1, .leader_epoch = birth},
+                                   {.partition = 2, .offset = 1, .leader_epoch = 15},
+                                   {.partition = 3, .offset = 1}}}};
+  const auto committed = client.Call<kafka::OffsetCommitResponse>(commit, 9);
+  std::vector<int16_t> errors;
+  for (const auto& row : (*committed)->topics[0].partitions) errors.push_back(row.error);
+  const int16_t unknown = Code(ErrorCode::kUnknownTopicOrPartition);
+  EXPECT_THAT(errors, testing::ElementsAre(unknown, 0, unknown, 0, 0));
+
+  kafka::OffsetFetchRequest fetch;
+  fetch.groups = {{.group = "billing"}};
+  const auto fetched = client.Call<kafka::OffsetFetchResponse>(fetch, 9);
+  std::vector<int32_t> stored;
+  for (const auto& row : (*fetched)->groups[0].topics[0].partitions)
+    stored.push_back(row.partition);
+  EXPECT_THAT(stored, testing::ElementsAre(0, 2, 3));
 }
 
 TEST_F(GroupCallsTest, AGroupRemembersItsOffsetsThroughANewCoordinator) {

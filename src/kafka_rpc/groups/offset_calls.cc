@@ -130,10 +130,14 @@ OffsetFetchResponse::Group OffsetsOfGroup(const cluster::MetadataView& view, con
 }
 
 // Replaces the offsets that an open transaction may still change by an error that clients retry.
-void HidePending(const Call& call, const OffsetFetchRequest::Group& asked,
-                 const GroupTable::Entry& entry, OffsetFetchResponse::Group& group) {
+void HidePending(const cluster::MetadataView& view, const Call& call,
+                 const OffsetFetchRequest::Group& asked, const GroupTable::Entry& entry,
+                 OffsetFetchResponse::Group& group) {
   for (const auto& [id, producer] : entry.producers) {
     for (const auto& [place, offset] : producer.pending) {
+      const cluster::Topic* const known = view.metadata.FindTopic(place.first);
+      const bool is_of_deleted_topic = known == nullptr || known->id != offset.topic_id;
+      if (is_of_deleted_topic) continue;
       if (!call.client().May(operations::kDescribeTopic, place.first)) continue;
       auto topic = std::ranges::find(group.topics, place.first, &OffsetFetchResponse::Topic::name);
       if (topic == group.topics.end()) {
@@ -257,6 +261,34 @@ void SetErrors(Response& response, ErrorCode error) {
   }
 }
 
+// Removes the positions in earlier topics from `offsets`. Returns an error code for each offset
+// that it had.
+std::vector<ErrorCode> RemoveStaleOffsets(Coordinator& coordinator, const std::string& group,
+                                          const groups::MemberRef& who,
+                                          std::vector<groups::CommittedOffset>& offsets) {
+  std::vector<ErrorCode> errors;
+  errors.reserve(offsets.size());
+  std::vector<groups::CommittedOffset> current;
+  current.reserve(offsets.size());
+
+  for (groups::CommittedOffset& offset : offsets) {
+    errors.push_back(coordinator.CheckTopicOf(offset, group, who));
+    if (errors.back() == ErrorCode::kNone) current.push_back(std::move(offset));
+  }
+  offsets = std::move(current);
+  return errors;
+}
+
+// `errors` has an element for each partition that had no error of its own.
+void SetOffsetErrors(OffsetCommitResponse& response, const std::vector<ErrorCode>& errors) {
+  size_t next = 0;
+  for (auto& topic : response.topics) {
+    for (auto& partition : topic.partitions) {
+      if (partition.error == 0) partition.error = Code(errors[next++]);
+    }
+  }
+}
+
 // What may be deleted; the response has the errors of the rest.
 std::vector<groups::GoneRecord::Offset> OffsetsToDelete(
     const Services& services, const Call& call, const OffsetDeleteRequest& request,
@@ -307,14 +339,19 @@ void Handle(const Services& services, const CallPtr& call, const OffsetCommitReq
                         .user = call->client().pool_user()};
   const std::string group(request.group);
   services.groups.With(
-      group, [answer, group, version = call->header().version, who = std::move(who),
+      group, [answer, response, group, version = call->header().version, who = std::move(who),
               offsets = std::move(offsets)](Coordinator* coordinator, ErrorCode error) mutable {
         if (coordinator != nullptr) error = CheckCommitVersion(*coordinator, group, who, version);
         if (coordinator == nullptr || error != ErrorCode::kNone) return answer(error);
         // As in Kafka, an empty group ignores the member of a commit without a generation.
         if (who.generation < 0 && !coordinator->HasMembers(group)) who.member.clear();
-        coordinator->Sift(group, offsets);
-        coordinator->Commit(group, who, std::move(offsets), answer);
+
+        std::vector<ErrorCode> errors = RemoveStaleOffsets(*coordinator, group, who, offsets);
+        coordinator->Commit(group, who, std::move(offsets),
+                            [answer, response, errors = std::move(errors)](ErrorCode stored) {
+                              if (stored == ErrorCode::kNone) SetOffsetErrors(*response, errors);
+                              answer(stored);
+                            });
       });
 }
 
@@ -373,7 +410,7 @@ void Handle(const Services& services, const CallPtr& call, OffsetFetchRequest re
       if (entry != nullptr) entry = &draft.Keep(*entry);
       OffsetFetchResponse::Group& group = draft.response.groups[i];
       group = OffsetsOfGroup(*view, *draft.call, asked, entry, error);
-      if (stable && entry != nullptr) HidePending(*draft.call, asked, *entry, group);
+      if (stable && entry != nullptr) HidePending(*view, *draft.call, asked, *entry, group);
       HideHeldTopics(*view, *draft.call, asked, group);
     });
     services.groups.With(asked.group, [&services, is_permitted = bool{permitted[i]}, &asked, done](
