@@ -7,7 +7,7 @@ cairn_layer(groups
           share/delivery_time.cc share/job_schedule.cc share/last_deliveries.cc share/letter_author.cc share/share_group_control.cc share/share_table.cc
   DEPENDS cairn::base cairn::env cairn::log cairn::kafka cairn::broker cairn::cluster absl::time)
 cairn_test(groups
-  SOURCES consumer_group_test.cc coordinator_expiry_test.cc coordinator_stale_test.cc coordinator_test.cc group_calls_test.cc group_records_test.cc group_table_test.cc group_test.cc
+  SOURCES consumer_group_test.cc coordinator_expiry_test.cc coordinator_restart_test.cc coordinator_stale_test.cc coordinator_test.cc group_calls_test.cc group_records_test.cc group_table_test.cc group_test.cc
           member_session_test.cc shared_topics_test.cc uniform_assignor_test.cc share/delivery_state_test.cc share/grant_reading_test.cc
           share/delivery_time_test.cc share/share_queue_test.cc
   DEPENDS cairn::env_testing)

@@ -1,4 +1,5 @@
 // What members of groups ask of the coordinator, and what becomes of the silent.
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -6,6 +7,7 @@
 #include "base/strings.h"
 #include "env/ownership.h"
 #include "groups/coordinator.h"
+#include "kafka/subscription.h"
 
 namespace cairn::groups {
 namespace {
@@ -17,6 +19,34 @@ ConsumerRecord WithoutNewerTags(ConsumerRecord member) {
   member.assignment_epochs.reset();
   member.rack.reset();
   return member;
+}
+
+// Only the leader watches the partition counts, and its next process takes the current ones for
+// assigned. True if `instance` leads, and a topic has more partitions than the group has assigned.
+bool LeaderHasMissedPartitions(const GroupRecord& group, const std::string& instance,
+                               const TopicCatalog& catalog) {
+  const auto leader = std::ranges::find(group.members, group.leader, &GroupMember::id);
+  if (leader == group.members.end() || leader->instance != instance) return false;
+  const std::optional<TopicSet> topics = SubscribedTopics(group);
+  if (!topics) return false;
+
+  std::map<std::string, int32_t> highest;
+  for (const GroupMember& member : group.members) {
+    // A needless rebalance loses nothing.
+    const auto assignment = kafka::DecodeAssignment(member.assignment);
+    if (!assignment.ok()) return true;
+    for (const kafka::TopicPartitions& given : *assignment) {
+      for (const int32_t partition : given.partitions) {
+        int32_t& known = highest[given.topic];
+        known = std::max(known, partition);
+      }
+    }
+  }
+
+  return std::ranges::any_of(*topics, [&](const std::string& name) {
+    const std::optional<KnownTopic> topic = catalog.Find(name);
+    return topic && (!highest.contains(name) || highest.at(name) < topic->partitions - 1);
+  });
 }
 
 }  // namespace
@@ -161,7 +191,14 @@ void Coordinator::Join(const std::string& group, JoinRequest request, JoinDone d
   ErrorCode error = ErrorCode::kNone;
   const std::shared_ptr<Live> live = Open(group, GroupKind::kClassic, request.who, error);
   if (live == nullptr) return done({.error = error, .member = request.who.member});
-  static_cast<Group&>(*live->group).Join(std::move(request), now_ns(), std::move(done));
+  auto& classic = static_cast<Group&>(*live->group);
+  const bool may_be_restart = request.who.member.empty() && !request.who.instance.empty() &&
+                              classic.state() == GroupState::kStable;
+  if (may_be_restart &&
+      LeaderHasMissedPartitions(classic.Record(0), request.who.instance, dependencies_.topics)) {
+    classic.ShareAnew(now_ns());
+  }
+  classic.Join(std::move(request), now_ns(), std::move(done));
   Schedule(live);
   DropIfUnused(*live);
 }
