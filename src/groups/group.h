@@ -46,7 +46,8 @@ std::string_view ToString(GroupState state);
 // How long the members of an empty group wait for each other, the limits, and the settings.
 struct GroupOptions {
   int64_t initial_delay_ms = 500;
-  size_t max_members = 1000;
+  // A group of 2,000 members has room for their successors, while the old sessions still last.
+  size_t max_members = 5000;
   size_t max_record_bytes = 4 << 20;
   // Returns the current settings of a group. Empty: every group has the defaults.
   std::function<cluster::GroupSettings(const std::string& group)> settings_of = {};

@@ -299,6 +299,17 @@ TEST_F(GroupTest, AHundredMembersThatStartTogetherShareOnce) {
   for (const auto& [name, answer] : joined_) EXPECT_EQ(answer.generation, 1) << name;
 }
 
+TEST_F(GroupTest, HasRoomForTwoThousandMembers) {
+  options_.initial_delay_ms = 500;
+  const std::string subscription = kafka::EncodeSubscription({"orders", "refunds"});
+  for (int i = 0; i < 2'000; ++i) Join(std::to_string(i), RequestOf("", "", subscription));
+  Pass(1'000);
+
+  Sync("0");
+  EXPECT_EQ(group_.state(), GroupState::kStable);
+  EXPECT_THAT(store_.stored.members, SizeIs(2'000));
+}
+
 TEST_F(GroupTest, RefusesWhatDoesNotFit) {
   BecomeStable();
   JoinRequest other = RequestOf("");
