@@ -3,7 +3,7 @@ cairn_layer(kafka_rpc
           cluster/log_dirs.cc cluster/node_throttles.cc cluster/quorum.cc cluster/reassignments.cc
           connection/connection.cc connection/connections.cc connection/sasl.cc
           gateway/pass_on.cc gateway/passed_calls.cc
-          groups/consumer_group_calls.cc groups/group_calls.cc groups/group_lists.cc groups/offset_calls.cc
+          groups/consumer_group_calls.cc groups/group_calls.cc groups/group_lists.cc groups/offset_calls.cc groups/topic_pattern.cc
           records/batch_order.cc records/delete_records.cc records/end_marker.cc records/fetch.cc records/fetch_preload.cc
           records/fetch_reader.cc records/fetch_session.cc records/list_offsets.cc records/log_starts.cc
           records/produce.cc records/producer_ids.cc records/rack_reads.cc records/target.cc
@@ -19,7 +19,7 @@ cairn_layer(kafka_rpc
 cairn_test(kafka_rpc
   SOURCES kafka_server_test.cc repeats_test.cc
           gateway/passed_calls_test.cc
-          groups/consumer_group_calls_test.cc groups/group_calls_test.cc groups/group_markers_test.cc shares/share_calls_test.cc
+          groups/consumer_group_calls_test.cc groups/group_calls_test.cc groups/group_markers_test.cc groups/topic_pattern_test.cc shares/share_calls_test.cc
           records/batch_order_test.cc records/delete_records_test.cc records/fetch_session_test.cc records/fetch_test.cc records/refused_partitions_test.cc
           topics/configs_test.cc topics/partitions_test.cc topics/replica_list_test.cc
   DEPENDS cairn::env_testing)

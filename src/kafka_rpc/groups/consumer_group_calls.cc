@@ -12,6 +12,7 @@
 
 #include "broker/topic.h"
 #include "groups/limits.h"
+#include "kafka_rpc/groups/topic_pattern.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/limits.h"
 #include "operations/authorized_operations.h"
@@ -101,7 +102,7 @@ kafka::Refusal Check(const Call& call, const ConsumerGroupHeartbeatRequest& requ
   }
   const std::string regex(request.topic_regex.value_or(""));
   if (regex.size() > groups::kMaxNameBytes) return wrong("the regular expression is too long");
-  if (const RE2 parsed(regex, Quietly()); !parsed.ok()) {
+  if (const RE2 parsed(ToRe2Syntax(regex), Quietly()); !parsed.ok()) {
     return {ErrorCode::kInvalidRegex, parsed.error()};
   }
   return {};
@@ -109,7 +110,7 @@ kafka::Refusal Check(const Call& call, const ConsumerGroupHeartbeatRequest& requ
 
 std::vector<std::string> Match(const cluster::Node& node, const Call& call,
                                const std::string& regex) {
-  const RE2 parsed(regex, Quietly());
+  const RE2 parsed(ToRe2Syntax(regex), Quietly());
   std::vector<std::string> matched;
   const auto view = node.metadata();
   for (const auto& [name, number] : view->metadata.topic_names) {

@@ -78,6 +78,19 @@ class ConsumerGroupCallsTest : public KafkaServerTest {
   }
 };
 
+TEST_F(ConsumerGroupCallsTest, ARegularExpressionMayHaveNamedGroups) {
+  CreateTopic("orders");
+  AwaitCoordinator("billing");
+  TestClient client(address_);
+  ConsumerGroupHeartbeatRequest request = Joining();
+  request.topic_names.reset();
+  request.topic_regex = "(?<kind>ord)(?P<rest>.*)";
+
+  const auto joined = client.Call<ConsumerGroupHeartbeatResponse>(request, 1);
+  ASSERT_EQ((*joined)->error, 0);
+  EXPECT_THAT((*joined)->assignment.value().topics, SizeIs(1));
+}
+
 TEST_F(ConsumerGroupCallsTest, AMemberIsGivenItsPartitionsAndCommits) {
   CreateTopic("orders");
   TestClient client(address_);
