@@ -16,6 +16,7 @@
 #include "kafka_rpc/records/fetch_preload.h"
 #include "kafka_rpc/records/fetch_reader.h"
 #include "kafka_rpc/records/fetch_session.h"
+#include "kafka_rpc/records/leader_endpoints.h"
 #include "kafka_rpc/records/rack_reads.h"
 #include "kafka_rpc/records/target.h"
 #include "kafka_rpc/throttling.h"
@@ -496,6 +497,9 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     if (part != nullptr && part->target.error != ErrorCode::kNone && part->bytes == 0) {
       out.error = Code(part->target.error);
       out.current_leader = part->target.CurrentLeader();
+      if (out.current_leader) {
+        endpoints_.Add(services_.node, part->target.leads.leader, response.node_endpoints);
+      }
       return;
     }
 
@@ -545,6 +549,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
   const int64_t deadline_ns_;
   const RackReads rack_reads_;
   FetchReader reader_;
+  LeaderEndpoints endpoints_;  // The response borrows from it.
 
   // The parts are in the order of their first visits.
   std::vector<FetchPart> parts_;

@@ -87,6 +87,30 @@ class FetchTest : public KafkaServerTest {
   int32_t epoch_ = 0;
 };
 
+TEST_F(FetchTest, AClientWithAnOldEpochIsToldTheLeaderAndItsAddress) {
+  CreateOrders(2);
+  TestClient client(address_);
+  kafka::FetchRequest request = Request(All(2, 0));
+  request.session_epoch = -1;
+  request.topics[0].topic_id = node_->metadata()->metadata.FindTopic("orders")->id;
+  for (auto& partition : request.topics[0].partitions) partition.current_epoch = 1;
+
+  const auto fetched = client.Call<kafka::FetchResponse>(request, 16);
+  const auto& row = (*fetched)->topics[0].partitions[0];
+  EXPECT_EQ(row.error, Code(kafka::ErrorCode::kFencedLeaderEpoch));
+  ASSERT_TRUE(row.current_leader.has_value());
+  EXPECT_EQ(row.current_leader->id, node_->id().value());
+  EXPECT_GT(row.current_leader->epoch, 1);
+
+  ASSERT_TRUE((*fetched)->node_endpoints.has_value());
+  ASSERT_EQ((*fetched)->node_endpoints->size(), 1u);
+  const kafka::NodeEndpoint& leader = (*fetched)->node_endpoints->front();
+  EXPECT_EQ(leader.id, node_->id().value());
+  EXPECT_EQ(base::StrCat(leader.host, ":", leader.port), address_);
+
+  EXPECT_FALSE((*client.Call<kafka::FetchResponse>(request, 15))->node_endpoints.has_value());
+}
+
 TEST_F(FetchTest, ASessionSendsOnlyThePartitionsThatHaveChanged) {
   CreateOrders(40);
   EXPECT_EQ(Fetch(Request(All(40, 1))).size(), 40u);

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
-#include <deque>
-#include <list>
 #include <memory>
 #include <optional>
 #include <set>
@@ -16,12 +14,12 @@
 #include "base/strings.h"
 #include "broker/bad_records.h"
 #include "broker/batch_rules.h"
-#include "env/host_port.h"
 #include "env/scope.h"
 #include "groups/groups_topic.h"
 #include "kafka/record_batch.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/limits.h"
+#include "kafka_rpc/records/leader_endpoints.h"
 #include "kafka_rpc/records/target.h"
 #include "kafka_rpc/transactions/transactional_requests.h"
 #include "operations/append.h"
@@ -201,7 +199,9 @@ class ProduceTask : public std::enable_shared_from_this<ProduceTask> {
         call_->refused().StopForwarding(target.group, services_.clock.MonotonicNs());
       }
       slot.row->current_leader = target.CurrentLeader();
-      if (slot.row->current_leader) AddEndpoint(target.leads.leader);
+      if (slot.row->current_leader) {
+        endpoints_.Add(services_.node, target.leads.leader, response_.node_endpoints);
+      }
       return Refuse(slot, {target.error, ""});
     }
 
@@ -209,28 +209,6 @@ class ProduceTask : public std::enable_shared_from_this<ProduceTask> {
     slot.row->log_start = LogStart(target);
     if (auto refusal = kafka::DecodeBatch(records, batch)) return Refuse(slot, *std::move(refusal));
     store();
-  }
-
-  // Adds a leader's address to the response, because the client may not know that node yet. Called
-  // only from Run.
-  void AddEndpoint(NodeId node) {
-    if (!response_.node_endpoints) response_.node_endpoints.emplace();
-    auto& endpoints = *response_.node_endpoints;
-    if (std::ranges::find(endpoints, node.value(), &kafka::NodeEndpoint::id) != endpoints.end()) {
-      return;
-    }
-
-    // Without the leader's address, the client asks for metadata.
-    auto address = env::ParseHostPort(services_.node.AddressOf(node));
-    if (!address.ok()) return;
-    const env::HostPort& kept = addresses_.emplace_back(*std::move(address));
-    endpoints.push_back({.id = node.value(), .host = kept.host, .port = kept.port});
-
-    const auto view = services_.node.metadata();
-    const cluster::NodeInfo* const info = view->metadata.FindNode(node);
-    if (info != nullptr && !info->description.rack.empty()) {
-      endpoints.back().rack = racks_.emplace_back(info->description.rack);
-    }
   }
 
   // The log start is unknown for a gateway client whose partition is led by another node.
@@ -366,10 +344,7 @@ class ProduceTask : public std::enable_shared_from_this<ProduceTask> {
   const std::shared_ptr<const TopicNames> names_;  // Other requests share it.
   const ProduceRequest request_;
   ProduceResponse response_;
-
-  // The response borrows these addresses and racks.
-  std::deque<env::HostPort> addresses_;
-  std::list<std::string> racks_;
+  LeaderEndpoints endpoints_;  // The response borrows from it.
 
   // Holds the outcomes of all partitions, in the order of the request.
   std::vector<Outcome> outcomes_;

@@ -7,7 +7,8 @@ namespace cairn::kafka_rpc {
 using kafka::ErrorCode;
 
 kafka::Tagged<kafka::CurrentLeader> Target::CurrentLeader() const {
-  if (error != ErrorCode::kNotLeader || leads.leader.value() == 0) return {};
+  const bool needs_hint = error == ErrorCode::kNotLeader || error == ErrorCode::kFencedLeaderEpoch;
+  if (!needs_hint || leads.leader.value() == 0) return {};
   return kafka::CurrentLeader{.id = leads.leader.value(), .epoch = leads.term.value()};
 }
 

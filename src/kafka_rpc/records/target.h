@@ -30,7 +30,7 @@ struct Target {
   Reads reads = Reads::kAsFound;
   NodeId read_replica = {};  // The client should read from this replica; 0 is this node.
 
-  // The current leader, for a NOT_LEADER response.
+  // The current leader, for a response with NOT_LEADER or FENCED_LEADER_EPOCH.
   kafka::Tagged<kafka::CurrentLeader> CurrentLeader() const;
 };
 
