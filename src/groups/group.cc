@@ -125,6 +125,8 @@ bool Group::HasCommonProtocol(const JoinRequest& request) const {
 }
 
 // The members' metadata may take half of a record, and the leader's assignments the other half.
+// Known members get a further quarter, because a cooperative one adds its partitions when it
+// rejoins. The topic's limit on records leaves room for that.
 bool Group::HasRoomFor(const JoinRequest& request) const {
   size_t bytes = 0;
   const auto add = [&bytes](const std::string& client_id, const std::string& instance,
@@ -134,11 +136,13 @@ bool Group::HasRoomFor(const JoinRequest& request) const {
       bytes += protocol.name.size() + protocol.metadata.size();
   };
   add(request.client_id, request.who.instance, request.protocols);
+  const bool is_known =
+      members_.contains(request.who.member) || ids_.contains(request.who.instance);
   for (const auto& [id, member] : members_) {
     const GroupMember& other = member.stored;
     if (!IsSender(other, request.who)) add(other.client_id, other.instance, other.protocols);
   }
-  return bytes <= options_.max_record_bytes / 2;
+  return bytes <= options_.max_record_bytes / 4 * (is_known ? 3 : 2);
 }
 
 void Group::JoinNew(JoinRequest request, int64_t now_ns, JoinDone done) {

@@ -340,6 +340,18 @@ TEST_F(GroupTest, TakesNoMoreThanOneRecordHolds) {
   EXPECT_EQ(synced_["a"].error, ErrorCode::kGroupFull);
 }
 
+TEST_F(GroupTest, AMemberOfAFullGroupMayRejoinWithALargerSubscription) {
+  options_.max_record_bytes = 1000;
+  Join("a", RequestOf("", "", std::string(200, 'x')));
+  Join("b", RequestOf("", "", std::string(100, 'x')));
+  ASSERT_EQ(joined_["b"].error, ErrorCode::kGroupFull);
+
+  Join("a", RequestOf(a_id(), "", std::string(300, 'x')));
+  EXPECT_EQ(joined_["a"].error, ErrorCode::kNone);
+  Join("a", RequestOf(a_id(), "", std::string(400, 'x')));
+  EXPECT_EQ(joined_["a"].error, ErrorCode::kGroupFull);
+}
+
 TEST_F(GroupTest, WaitsForASlowDiskWithoutLookingAllTheTime) {
   Join("a", RequestOf(""));
   store_.at_once = false;
