@@ -121,20 +121,23 @@ ErrorCode Coordinator::MayCommit(const std::string& group, const MemberRef& who,
 
 ErrorCode Coordinator::CheckTopicOf(const CommittedOffset& offset, const std::string& group,
                                     const MemberRef& who) {
+  // A consumer without a group expects no error, and replaces the offset with its next commit.
+  if (who.member.empty()) return ErrorCode::kNone;
+
   const std::shared_ptr<Live> live = FindLive(group);
   const bool is_stale =
       (live != nullptr && live->group->HasEarlierTopic(who, offset)) ||
       dependencies_.topics.IsEpochOfEarlierTopic(offset.topic, offset.partition, offset.epoch);
   if (!is_stale) return ErrorCode::kNone;
-  if (who.member.empty()) return ErrorCode::kUnknownTopicOrPartition;
 
-  // A member would repeat its commit after a retriable error, and delay the rebalance.
+  // A member would repeat its commit after a retriable error, and delay the rebalance. Kafka
+  // Streams ends after REBALANCE_IN_PROGRESS.
   WatchTopics(group);
   const ConsumerGroup* const consumers = ConsumersOf(live);
-  if (consumers == nullptr) return ErrorCode::kRebalanceInProgress;
+  if (consumers == nullptr) return ErrorCode::kIllegalGeneration;
   const auto member = consumers->members().find(who.member);
   const bool is_classic = member != consumers->members().end() && member->second.is_classic();
-  return is_classic ? ErrorCode::kRebalanceInProgress : ErrorCode::kUnknownMember;
+  return is_classic ? ErrorCode::kIllegalGeneration : ErrorCode::kUnknownMember;
 }
 
 bool Coordinator::HasRoomForOffsets(const std::string& group, size_t growth,
@@ -185,7 +188,8 @@ void Coordinator::CommitPending(const MemberRef& who, PendingOffsetsRecord recor
   if (error == ErrorCode::kStaleMemberEpoch) error = ErrorCode::kIllegalGeneration;
   if (error != ErrorCode::kNone || record.offsets.empty()) return done(error);
   const auto is_stale = [&](const CommittedOffset& offset) {
-    return CheckTopicOf(offset, record.group, who) != ErrorCode::kNone;
+    if (!who.member.empty()) return CheckTopicOf(offset, record.group, who) != ErrorCode::kNone;
+    return dependencies_.topics.IsEpochOfEarlierTopic(offset.topic, offset.partition, offset.epoch);
   };
   // The producer aborts its transaction after this error, and continues.
   if (std::ranges::any_of(record.offsets, is_stale)) return done(ErrorCode::kIllegalGeneration);

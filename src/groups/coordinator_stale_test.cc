@@ -21,13 +21,13 @@ class StaleOffsetTest : public LoadedCoordinatorTest {
 TEST_F(StaleOffsetTest, AClassicMemberCommitsForTheNewTopicAfterItsRebalance) {
   MemberRef member = Join({"orders", "refunds"});
   topics_.Create("orders");
-  EXPECT_EQ(Check("orders", member), ErrorCode::kRebalanceInProgress);
+  EXPECT_EQ(Check("orders", member), ErrorCode::kIllegalGeneration);
   EXPECT_EQ(coordinator_->Describe("billing").state, "PreparingRebalance");
   EXPECT_EQ(Check("refunds", member), ErrorCode::kNone);
 
   member = Join({"orders", "refunds"}, member);
   EXPECT_EQ(Check("orders", member), ErrorCode::kNone);
-  EXPECT_EQ(Check("orders", member, MemoryCatalog::kEarlierEpoch), ErrorCode::kRebalanceInProgress);
+  EXPECT_EQ(Check("orders", member, MemoryCatalog::kEarlierEpoch), ErrorCode::kIllegalGeneration);
 }
 
 TEST_F(StaleOffsetTest, AMemberOfTheNewProtocolCommitsForTheNewTopicOnceItIsAssigned) {
@@ -49,8 +49,11 @@ TEST_F(StaleOffsetTest, FormerMembersDoNotAffectAReset) {
   ASSERT_EQ(coordinator_->Leave("billing", Join({"orders"})), ErrorCode::kNone);
   topics_.Create("orders");
   EXPECT_EQ(Check("orders", {}), ErrorCode::kNone);
-  EXPECT_EQ(Check("orders", {}, MemoryCatalog::kEarlierEpoch), ErrorCode::kUnknownTopicOrPartition);
+  EXPECT_EQ(Check("orders", {}, MemoryCatalog::kEarlierEpoch), ErrorCode::kNone);
 
+  CommittedOffset stale = OffsetIn("orders");
+  stale.epoch = MemoryCatalog::kEarlierEpoch;
+  EXPECT_EQ(CommitPending(stale), ErrorCode::kIllegalGeneration);
   EXPECT_EQ(CommitPending(OffsetIn("orders")), ErrorCode::kNone);
   EndTransaction(true);
   EXPECT_THAT(Stored(), ElementsAre("orders/0"));

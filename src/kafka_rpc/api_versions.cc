@@ -36,6 +36,11 @@ constexpr std::pair<kafka::ApiKey, int16_t> kLastVersionsOfOlderNodes[] = {
     {kafka::ApiKey::kDeleteGroups, 2},
 };
 
+// Version 6 names topics by ID. After a topic is created again, the Java producer repeats it with
+// the old ID until it times out (docs/adr/0088). It is still served, for clients that have it from
+// an older node.
+constexpr int16_t kLastOfferedTxnOffsetCommit = 5;
+
 // Also true while this node does not know the other nodes.
 bool MayPassOnToOlderNodes(const Services& services) {
   if (services.gateway == nullptr) return false;
@@ -79,9 +84,10 @@ kafka::ApiVersionsResponse List(int16_t version) {
       {kMetadataVersion, kMetadataVersionLevel, kMetadataVersionLevel},
       {kTransactionVersion, kTransactionVersionLevel, kTransactionVersionLevel}};
   for (const ServedApi& one : ServedApis()) {
+    const bool is_txn_commit = one.key == kafka::ApiKey::kTxnOffsetCommit;
     response.apis.push_back({.key = static_cast<int16_t>(one.key),
                              .min = one.advertised_min_version,
-                             .max = one.max_version});
+                             .max = is_txn_commit ? kLastOfferedTxnOffsetCommit : one.max_version});
   }
   return response;
 }

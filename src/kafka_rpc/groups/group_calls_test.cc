@@ -81,7 +81,7 @@ TEST_F(GroupCallsTest, ATopicThatIsCreatedAgainHasNoOffsetsAndIsSharedAnew) {
   const Member member = Join(client, "billing", kafka::EncodeSubscription({"orders"}));
   EXPECT_EQ(Commit(client, "billing", member, 7), 0);
   Recreate("orders");
-  EXPECT_EQ(Commit(client, "billing", member, 9), Code(ErrorCode::kRebalanceInProgress));
+  EXPECT_EQ(Commit(client, "billing", member, 9), Code(ErrorCode::kIllegalGeneration));
   EXPECT_EQ(Committed(client, "billing"), -1);
   EXPECT_EQ(Heartbeat(client, "billing", member), Code(ErrorCode::kRebalanceInProgress));
 }
@@ -92,9 +92,12 @@ TEST_F(GroupCallsTest, EachOffsetOfACommitIsStoredOrGetsAnError) {
   TestClient client(address_);
   const int64_t created_ms = node_->metadata()->metadata.FindTopic("orders")->created_ms;
   const int32_t birth = broker::BirthTerm(created_ms).value();
+  const Member member = Join(client, "billing", kafka::EncodeSubscription({"orders"}));
 
   kafka::OffsetCommitRequest commit;
   commit.group = "billing";
+  commit.member = member.id;
+  commit.generation = member.generation;
   commit.topics = {{.name = "orders",
                     .partitions = {{.partition = 9, .offset = 1},
                                    {.partition = 0, .offset = 1, .leader_epoch = birth + 1},
@@ -105,7 +108,7 @@ TEST_F(GroupCallsTest, EachOffsetOfACommitIsStoredOrGetsAnError) {
   std::vector<int16_t> errors;
   for (const auto& row : (*committed)->topics[0].partitions) errors.push_back(row.error);
   const int16_t unknown = Code(ErrorCode::kUnknownTopicOrPartition);
-  EXPECT_THAT(errors, testing::ElementsAre(unknown, 0, unknown, 0, 0));
+  EXPECT_THAT(errors, testing::ElementsAre(unknown, 0, Code(ErrorCode::kIllegalGeneration), 0, 0));
 
   kafka::OffsetFetchRequest fetch;
   fetch.groups = {{.group = "billing"}};
@@ -114,6 +117,16 @@ TEST_F(GroupCallsTest, EachOffsetOfACommitIsStoredOrGetsAnError) {
   for (const auto& row : (*fetched)->groups[0].topics[0].partitions)
     stored.push_back(row.partition);
   EXPECT_THAT(stored, testing::ElementsAre(0, 2, 3));
+}
+
+TEST_F(GroupCallsTest, ProducersAreToldToNameTheTopicsOfTheirOffsets) {
+  TestClient client(address_);
+  const auto offered = client.Call<kafka::ApiVersionsResponse>(kafka::ApiVersionsRequest(), 2);
+  const auto api =
+      std::ranges::find((*offered)->apis, static_cast<int16_t>(kafka::ApiKey::kTxnOffsetCommit),
+                        &kafka::ApiVersionsResponse::Api::key);
+  ASSERT_NE(api, (*offered)->apis.end());
+  EXPECT_EQ(api->max, 5);
 }
 
 TEST_F(GroupCallsTest, AGroupRemembersItsOffsetsThroughANewCoordinator) {
