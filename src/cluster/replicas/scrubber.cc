@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "cluster/plan/features.h"
+#include "cluster/plan/voter_notes.h"
 #include "consensus/raft/raft_replica.h"
 #include "env/ownership.h"
 
@@ -22,6 +24,18 @@ constexpr size_t kMaxScrubRetries = 64;
 
 // A short interval shortens the rests, too.
 int64_t RestMs(int64_t interval_ms) { return std::min(kScrubRestMs, interval_ms / 10); }
+
+// A replica that is found corrupt no longer votes. Without the others, that could stop its
+// partition, and nothing could repair it.
+bool HearsOtherReplicas(const NodeCore& core, GroupId group) {
+  const auto view = core.metadata();
+  const PartitionInfo* const partition = view->metadata.FindPartition(group);
+  const std::vector<NodeId> replicas =
+      partition != nullptr ? partition->replicas
+                           : VotersOf(core.controller->replica().Status().configuration);
+  return std::ranges::all_of(
+      replicas, [&core](NodeId node) { return node == core.id() || core.answering.Hears(node); });
+}
 
 }  // namespace
 
@@ -87,7 +101,7 @@ void Scrubber::Continue() {
   step_duty_.MarkDue();
   const bool is_retry = retry != retries_.end();
   const VerifyRequest request = is_retry ? retry->second.rest : *next_;
-  verifier_.Step(request, [this, is_retry, request](const absl::StatusOr<VerifyAnswer>& answer) {
+  auto done = [this, is_retry, request](const absl::StatusOr<VerifyAnswer>& answer) {
     is_reading_ = false;
     step_duty_.Cancel();
     Pay(answer);
@@ -97,7 +111,10 @@ void Scrubber::Continue() {
       OnStep(answer);
     }
     Continue();
-  });
+  };
+  if (HearsOtherReplicas(core_, request.group)) return verifier_.Step(request, done);
+  core_.scope.Bind(done)(absl::StatusOr<VerifyAnswer>(
+      absl::FailedPreconditionError("another replica does not answer")));
 }
 
 void Scrubber::OnStep(const absl::StatusOr<VerifyAnswer>& answer) {
@@ -141,7 +158,7 @@ void Scrubber::Postpone(const VerifyRequest& rest, const absl::Status& why) {
     retry.duty = std::make_unique<telemetry::DutyItem>(core_.duties, telemetry::Duty::kScrubbing,
                                                        core_.metadata()->metadata.GroupText(group));
   }
-  // A closed replica has a line of its own in `cairn cluster why`.
+  // A closed or silent replica has a line of its own in `cairn cluster why`.
   if (absl::IsFailedPrecondition(why)) return retry.duty->Cancel();
   retry.duty->Report(why);
 }

@@ -41,6 +41,19 @@ TEST_F(ScrubbingTest, RepairsCorruptionThatNobodyReads) {
   EXPECT_TRUE(IsRepairedWithin(1, 90));
 }
 
+TEST_F(ScrubbingTest, WaitsForAReplicaThatIsDown) {
+  ASSERT_NO_FATAL_FAILURE(CreateFilled({0, 1}));
+  Corrupt(0);
+  At(1).Crash(false);
+  Pass(5);
+  SetInterval(10);
+  Pass(25);
+
+  At(1).Boot();
+  EXPECT_TRUE(IsRepairedWithin(0, 60)) << WhatIsSaidBy(0);
+  EXPECT_TRUE(Within(30, [&] { return AcceptsWrite(); })) << WhatIsSaidBy(0);
+}
+
 TEST_F(ScrubbingTest, MakesOnePassInEachInterval) {
   ASSERT_NO_FATAL_FAILURE(CreateFilled({0, 1, 2}));
   SetInterval(30);
