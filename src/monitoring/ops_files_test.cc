@@ -136,7 +136,8 @@ TEST(OpsFilesTest, EachMetricIsMovedByATest) {
                              SOURCE_DIRECTORY "/src/rpc", SOURCE_DIRECTORY "/src/kafka_rpc",
                              SOURCE_DIRECTORY "/src/console", SOURCE_DIRECTORY "/src/client",
                              SOURCE_DIRECTORY "/tests/process", SOURCE_DIRECTORY "/tests/schemas",
-                             SOURCE_DIRECTORY "/tests/tenants", SOURCE_DIRECTORY "/tests/queues"}) {
+                             SOURCE_DIRECTORY "/tests/tenants", SOURCE_DIRECTORY "/tests/queues",
+                             SOURCE_DIRECTORY "/tests/grpc"}) {
     for (const auto& file : std::filesystem::recursive_directory_iterator(folder)) {
       if (!file.path().stem().string().ends_with("_test")) continue;
       std::ifstream text(file.path());

@@ -310,7 +310,7 @@ constexpr std::array<MetricSpec, kMetricCount> kTable = {{
     {Metric::kConnectionsRefused, "cairn_connections_refused_total", kCounter, "connection",
      "Connections to the RPC port that were closed before a protocol was established, by reason",
      kReason},
-    {Metric::kHttp2ConnectionsClosed, "cairn_http2_connections_closed_total", kCounter,
+    {Metric::kHttp2ConnectionsClosed, "cairn_grpc_connections_closed_total", kCounter,
      "connection", "gRPC and HTTP/2 connections that this node has closed, by reason", kReason},
     {Metric::kCertificateExpiry, "cairn_tls_certificate_expiry_timestamp_seconds", kGauge,
      "seconds since 1970", "Earliest expiry in the chain of the certificate in use", kCertificate},

@@ -6,6 +6,7 @@ import random
 import re
 import shutil
 import signal
+import socket
 from pathlib import Path
 
 from harness import LIMIT_S, Cairn, Lab, wait_until
@@ -68,7 +69,7 @@ class Load:
             assert process.popen.wait(SLOW_LIMIT_S) == 0, process.exit_report()
         for node in self.cluster.nodes:
             wait_until(lambda node=node: node.metric("cairn_rpc_streams") == 0, f"{node.name} has no stream")
-            assert node.metric("cairn_http2_connections_closed_total") == 0, node.output()
+            assert node.metric("cairn_grpc_connections_closed_total") == 0, node.output()
             wait_until(
                 lambda node=node: 'cairn_memory_pool_used_bytes{pool="http2_requests"} 0\n' in node.get("/metrics"),
                 f"{node.name} has returned its memory",
@@ -110,7 +111,7 @@ def test_leader_changes_and_restarts(cluster, options):
     for number in range(options.faults):
         load.await_successes(options.calls // options.faults)
         node = dice.choice(cluster.nodes)
-        assert node.metric("cairn_http2_connections_closed_total") == 0, node.output()
+        assert node.metric("cairn_grpc_connections_closed_total") == 0, node.output()
         if number % 3 == 0:
             node.stop(signal.SIGKILL)
         elif number % 3 == 1:
@@ -144,6 +145,20 @@ def test_a_file_survives_the_death_of_its_leader(cluster, options):
     cluster.start_all()
 
 
+def test_a_flood_is_told_why_it_is_closed(cluster):
+    node = cluster.nodes[0]
+    settings, ping = bytes.fromhex("000000 04 00 00000000"), bytes.fromhex("000008 06 00 00000000") + bytes(8)
+    with socket.create_connection(("127.0.0.1", node.port), timeout=LIMIT_S) as client:
+        client.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + settings + ping * 300)
+        received = b""
+        while b"too_many_pings" not in received:
+            more = client.recv(4096)
+            assert more, "the connection was closed without its reason"
+            received += more
+    assert 'cairn_grpc_connections_closed_total{reason="too_many_pings"} 1\n' in node.get("/metrics")
+    node.await_output("closing an HTTP/2 connection.*too_many_pings")
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("cairn")
@@ -165,6 +180,7 @@ def main():
             test_leader_changes_and_restarts(cluster, options)
             if "grpc-go" in options.clients:
                 test_a_file_survives_the_death_of_its_leader(cluster, options)
+            test_a_flood_is_told_why_it_is_closed(cluster)
             for node in cluster.nodes:
                 assert node.stop(signal.SIGTERM) == 0, node.exit_report()
         except BaseException:

@@ -104,10 +104,11 @@ class ConsumerMember : public GroupCaller {
     GroupCaller::Ask<ErrorCode>(
         kAnswerMs,
         [group = group_, who = groups::MemberRef{.member = member_, .generation = epoch_},
-         partition, offset](Coordinator& coordinator, const auto& done) {
-          coordinator.Commit(group, who,
-                             {{.topic = kTopic, .partition = partition, .offset = offset}},
-                             std::move(done));
+         partition, offset, id = TopicId()](Coordinator& coordinator, const auto& done) {
+          coordinator.Commit(
+              group, who,
+              {{.topic = kTopic, .topic_id = id, .partition = partition, .offset = offset}},
+              std::move(done));
         },
         [this, partition, offset](const std::optional<ErrorCode>& answer) {
           if (answer == ErrorCode::kNone) facts_->offsets().Committed(partition, offset);

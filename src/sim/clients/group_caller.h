@@ -33,6 +33,15 @@ class GroupCaller : public Client {
     return topic == nullptr ? 1 : static_cast<int32_t>(topic->partitions.size());
   }
 
+  // A coordinator removes offsets whose topic ID it does not know.
+  base::Uuid TopicId() const {
+    const auto view = cluster_.Metadata();
+    const cluster::Topic* const topic =
+        view == nullptr ? nullptr : view->metadata.FindTopic(kTopic);
+    if (topic != nullptr) topic_id_ = topic->id;
+    return topic_id_;
+  }
+
   // `call` gets the coordinator and what to call with its answer. `done` is called once: without an
   // answer when there was no coordinator, or not in time.
   template <typename Answer, typename Call>
@@ -74,6 +83,7 @@ class GroupCaller : public Client {
   }
 
   const std::string group_;
+  mutable base::Uuid topic_id_;  // as it was last seen
 };
 
 }  // namespace cairn::sim

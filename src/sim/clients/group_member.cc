@@ -133,10 +133,12 @@ class Member final : public GroupCaller {
     const int64_t offset = facts_->NextOffset();
     Ask<ErrorCode>(
         kAnswerMs,
-        [who = Ref(), partition, offset](Coordinator& coordinator, const auto& done) {
-          coordinator.Commit(kGroup, who,
-                             {{.topic = kTopic, .partition = partition, .offset = offset}},
-                             std::move(done));
+        [who = Ref(), partition, offset, id = TopicId()](Coordinator& coordinator,
+                                                         const auto& done) {
+          coordinator.Commit(
+              kGroup, who,
+              {{.topic = kTopic, .topic_id = id, .partition = partition, .offset = offset}},
+              std::move(done));
         },
         [this, partition, offset](const std::optional<ErrorCode>& answer) {
           if (answer == ErrorCode::kNone) facts_->Committed(partition, offset);

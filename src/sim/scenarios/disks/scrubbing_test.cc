@@ -43,6 +43,8 @@ TEST_F(ScrubbingTest, RepairsCorruptionThatNobodyReads) {
 
 TEST_F(ScrubbingTest, WaitsForAReplicaThatIsDown) {
   ASSERT_NO_FATAL_FAILURE(CreateFilled({0, 1}));
+  // A replacement for the node would read the corrupt entry, too.
+  ASSERT_OK(Run(cluster::ChangeSettings{.grace_ms = 600'000}));
   Corrupt(0);
   At(1).Crash(false);
   Pass(5);
