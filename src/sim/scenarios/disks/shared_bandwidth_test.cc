@@ -284,7 +284,9 @@ TEST_F(SharedBandwidthArchiveTest, ABacklogOfUploadsGetsWhatCommitsLeave) {
   const uint64_t charged_before = ChargedBytes(leader);
 
   world_.store.SetFailure(Request::kPut, absl::OkStatus());
-  ASSERT_TRUE(RunUntil([&] { return ChargedBytes(leader) > charged_before + 2'000'000; }));
+  // The budget needs about a second to learn that the disks have become slower.
+  ASSERT_TRUE(RunUntil([&] { return ChargedBytes(leader) > charged_before + kBacklogBytes / 2; }));
+  ASSERT_FALSE(IsOldArchivedBy(leader));
   EXPECT_LE(Measure(4 * kSecond).p99_ms, 2 * undisturbed.p99_ms);
   EXPECT_TRUE(RunLonger([&] { return IsOldArchivedBy(leader); }));
   EXPECT_GT(ChargedBytes(leader), kBacklogBytes * 3 / 4);
