@@ -268,7 +268,7 @@ void GrpcStream::Poll(int64_t unanswered_ns) {
     connection()->TellRefused(kWhy);
     return Abort(absl::UnavailableError(base::AbslView(kWhy)));
   }
-  // Whoever waits for the memory of a message that does not come would wait for ever.
+  // Other streams would wait forever for the memory of a message that never arrives.
   if (input().HasStalled()) {
     FailInput(absl::DeadlineExceededError("timed out waiting for the rest of a request"));
   }

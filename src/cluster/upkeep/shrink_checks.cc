@@ -74,7 +74,7 @@ ShrinkChecks::Replica* ShrinkChecks::FindDue(GroupId group, NodeId node) {
   return is_due ? &replica : nullptr;
 }
 
-// One log is completed before the next begins, so that its partition can go on.
+// One log is completed before the next begins, so that its partition can continue.
 void ShrinkChecks::AskNext(NodeId node) {
   const auto found = queues_.find(node);
   if (found == queues_.end() || asked_.contains(node)) return;
