@@ -45,6 +45,11 @@ std::string PartitionDirectory(GroupId group) {
   return base::StrCat(group.value() & ((1 << kPartitionBits) - 1));
 }
 
+// Where a new replica is written, in its topic's directory.
+std::string StagingIn(const std::string& topic, GroupId group) {
+  return env::JoinPath(topic, base::StrCat(kCreating, PartitionDirectory(group)));
+}
+
 // Where a replica that is being removed lies, in its topic's directory.
 std::string GraveIn(const std::string& topic, GroupId group) {
   return env::JoinPath(topic, base::StrCat(kDeleted, PartitionDirectory(group)));
@@ -156,6 +161,8 @@ absl::StatusOr<std::vector<GroupId>> ReplicaStore::Load(const JournalRecovery& r
         const auto group = GroupOf(*number, name.substr(kDeleted.size()));
         if (group) buried.insert(*group);
       } else if (name.starts_with(kCreating)) {
+        // A killed process may have renamed it back without a sync.
+        CAIRN_RETURN_IF_ERROR(fs_.SyncDir(path));
         CAIRN_RETURN_IF_ERROR(env::RemoveTree(fs_, env::JoinPath(path, partition.name)));
       } else if (const auto group = GroupOf(*number, name); group && partition.is_directory) {
         here.insert(*group);
@@ -189,11 +196,7 @@ absl::StatusOr<ReplicaStore::Opened> ReplicaStore::Open(const ReplicaSpec& spec,
                                                         std::shared_ptr<log::TailCache> tail_cache,
                                                         log::RecoveryReport& report) {
   const std::string path = PathOf(spec);
-  if (IsUnmade(spec.group)) {
-    // No later sync makes durable what a failed one has dropped: it is made anew.
-    CAIRN_RETURN_IF_ERROR(Undo(spec));
-    SetUnmade(spec.group, false);
-  }
+  if (IsStaged(spec.group)) CAIRN_RETURN_IF_ERROR(Publish(spec));
   if (const auto found = fs_.Stat(path); absl::IsNotFound(found.status())) {
     CAIRN_RETURN_IF_ERROR(Create(spec));
   } else if (!found.ok()) {
@@ -229,17 +232,17 @@ absl::StatusOr<ReplicaStore::Opened> ReplicaStore::Open(const ReplicaSpec& spec,
   return opened;
 }
 
-bool ReplicaStore::IsUnmade(GroupId group) const {
+bool ReplicaStore::IsStaged(GroupId group) const {
   base::MutexLock lock(mutex_);
-  return unmade_.contains(group);
+  return staged_.contains(group);
 }
 
-void ReplicaStore::SetUnmade(GroupId group, bool unmade) {
+void ReplicaStore::SetStaged(GroupId group, bool staged) {
   base::MutexLock lock(mutex_);
-  if (unmade) {
-    unmade_.insert(group);
+  if (staged) {
+    staged_.insert(group);
   } else {
-    unmade_.erase(group);
+    staged_.erase(group);
   }
 }
 
@@ -284,8 +287,6 @@ absl::Status ReplicaStore::CheckNeverUsed(const ReplicaSpec& spec) const {
 absl::Status ReplicaStore::Create(const ReplicaSpec& spec) {
   CAIRN_RETURN_IF_ERROR(spec.producers.status());
   CAIRN_RETURN_IF_ERROR(CheckNeverUsed(spec));
-  // Not before: what is gone, and comes back because somebody restores it, is not ours to undo.
-  SetUnmade(spec.group, true);
   // Before the log has the entry: a log whose configuration the store does not know is damaged.
   if (!spec.founders.empty()) {
     consensus::StableStore::Changes changes(spec.group);
@@ -295,25 +296,26 @@ absl::Status ReplicaStore::Create(const ReplicaSpec& spec) {
   }
   const std::string topic = env::JoinPath(directory_, TopicDirectory(spec.topic.name, spec.group));
   CAIRN_RETURN_IF_ERROR(MakeTopicDirectory(topic));
-  const std::string staging =
-      env::JoinPath(topic, base::StrCat(kCreating, PartitionDirectory(spec.group)));
+  const std::string staging = StagingIn(topic, spec.group);
   CAIRN_RETURN_IF_ERROR(env::RemoveTree(fs_, staging));
   CAIRN_RETURN_IF_ERROR(CreateIn(spec, staging));
-  CAIRN_RETURN_IF_ERROR(fs_.Rename(staging, PathOf(spec)));
-  CAIRN_RETURN_IF_ERROR(fs_.SyncDir(topic));
-  SetUnmade(spec.group, false);
-  return absl::OkStatus();
+  SetStaged(spec.group, true);
+  return Publish(spec);
 }
 
-absl::Status ReplicaStore::Undo(const ReplicaSpec& spec) {
+// After a failed sync, the directory may be durable under either name, so its files must stay. No
+// later sync makes that renaming durable, so it is repeated.
+absl::Status ReplicaStore::Publish(const ReplicaSpec& spec) {
   const std::string path = PathOf(spec);
   const std::string topic(env::DirName(path));
-  const std::string staging =
-      env::JoinPath(topic, base::StrCat(kCreating, PartitionDirectory(spec.group)));
-  CAIRN_RETURN_IF_ERROR(env::RemoveTree(fs_, staging));
-  const absl::Status renamed = fs_.Rename(path, staging);
-  if (!renamed.ok() && !absl::IsNotFound(renamed)) return renamed;
-  return env::RemoveTree(fs_, staging);
+  const std::string staging = StagingIn(topic, spec.group);
+  const absl::Status back = fs_.Rename(path, staging);
+  if (!back.ok() && !absl::IsNotFound(back)) return back;
+
+  CAIRN_RETURN_IF_ERROR(fs_.Rename(staging, path));
+  CAIRN_RETURN_IF_ERROR(fs_.SyncDir(topic));
+  SetStaged(spec.group, false);
+  return absl::OkStatus();
 }
 
 absl::Status ReplicaStore::CreateIn(const ReplicaSpec& spec, const std::string& path) {
@@ -359,7 +361,9 @@ absl::Status ReplicaStore::Remove(GroupId group) {
   if (!topic.ok() && !absl::IsNotFound(topic.status())) return topic.status();
   CAIRN_RETURN_IF_ERROR(topic.ok() ? Bury(fs_, stable_, *topic, group) : stable_.Remove(group));
   if (journal_ != nullptr) journal_->Unpin(group);
+  SetStaged(group, false);
   if (!topic.ok()) return absl::OkStatus();
+  CAIRN_RETURN_IF_ERROR(env::RemoveTree(fs_, StagingIn(*topic, group)));
   CAIRN_RETURN_IF_ERROR(env::RemoveTree(fs_, GraveIn(*topic, group)));
   // The last replica takes the directory along.
   return RemoveTopicDirectory(*topic);

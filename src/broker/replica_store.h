@@ -107,12 +107,12 @@ class ReplicaStore {
   log::LogOptions LogOptionsFor(const ReplicaSpec& spec, std::string directory,
                                 std::shared_ptr<log::TailCache> tail_cache) const;
   absl::Status Create(const ReplicaSpec& spec);
-  absl::Status Undo(const ReplicaSpec& spec);
+  absl::Status Publish(const ReplicaSpec& spec);
   absl::Status CreateIn(const ReplicaSpec& spec, const std::string& path);
   absl::Status MakeTopicDirectory(const std::string& path);
   absl::Status RemoveTopicDirectory(const std::string& path);
-  bool IsUnmade(GroupId group) const;
-  void SetUnmade(GroupId group, bool unmade);
+  bool IsStaged(GroupId group) const;
+  void SetStaged(GroupId group, bool staged);
 
   env::FileSystem& fs_;
   env::Clock& clock_;
@@ -124,8 +124,8 @@ class ReplicaStore {
   const std::shared_ptr<log::BulkBudget> bulk_budget_;           // likewise
   std::vector<GroupId> unremoved_;                               // constant after Load
   mutable base::Mutex mutex_;
-  // Their creation failed, so a power cut may take away what is there of them.
-  std::set<GroupId> unmade_ CAIRN_GUARDED_BY(mutex_);
+  // New replicas whose files are durable, but not yet the final name of their directory.
+  std::set<GroupId> staged_ CAIRN_GUARDED_BY(mutex_);
   // Held while a topic's directory comes or goes.
   base::Mutex topics_mutex_;
   // Topics' directories that survive a power cut. Any other one holds nothing.

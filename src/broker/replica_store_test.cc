@@ -3,6 +3,10 @@
 
 #include <gtest/gtest.h>
 
+#include <random>
+
+#include "base/status_testing.h"
+#include "env/files.h"
 #include "env/sim/sim_clock.h"
 #include "env/sim/sim_executor.h"
 #include "env/sim/sim_file_system.h"
@@ -71,6 +75,34 @@ TEST_F(ReplicaStoreTest, WhatALaterAttemptMadeSurvivesAPowerCut) {
       EXPECT_TRUE(store_.Holds(TestSpec().group)) << "sync " << skipped;
       ASSERT_TRUE(store_.Remove(TestSpec().group).ok());
     }
+  }
+}
+
+TEST(ReplicaCreationTest, NoFailedAttemptLeavesHalfADirectoryAfterAPowerCut) {
+  for (uint64_t seed = 0; seed < 2'000; ++seed) {
+    env::SimFileSystem fs(seed);
+    ASSERT_OK(env::CreateDirs(fs, kDirectory));
+    env::SimClock clock;
+    env::SimKeyValueStore pairs;
+    env::SimExecutor disk(clock);
+    consensus::StableStore stable(pairs, disk);
+    log::RecoveryReport report;
+
+    std::mt19937_64 random(seed);
+    fs.SetFaultInjector([&random](const env::SimCall& call) {
+      const bool fails = random() % (call.op == env::SimOp::kSyncDir ? 3 : 30) == 0;
+      return fails ? env::SimFault::kIoError : env::SimFault::kNone;
+    });
+    ReplicaStore first(fs, clock, stable, kDirectory);
+    for (uint64_t attempt = 0; attempt <= seed % 6; ++attempt) {
+      if (first.Open(TestSpec(), nullptr, report).ok()) break;
+    }
+    fs.ClearFaults();
+    fs.Crash(env::CrashChoice::Random(seed));
+
+    ReplicaStore next(fs, clock, stable, kDirectory);
+    ASSERT_OK(next.Load()) << "seed " << seed;
+    ASSERT_OK(next.Open(TestSpec(), nullptr, report)) << "seed " << seed;
   }
 }
 
