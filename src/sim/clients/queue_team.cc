@@ -150,13 +150,21 @@ class QueueTeam final : public Client {
                               });
   }
 
-  bool IsClockRight() const { return cluster_.machine(machine_).wall_offset_ms() == 0; }
+  // A node corrects a wrong clock only to within a round trip, and keeps that correction for some
+  // seconds after the machine's clock is right again.
+  bool IsClockRight() const {
+    Machine& machine = cluster_.machine(machine_);
+    return machine.up() && machine.node().clock().WallMs() == world_.clock.WallMs();
+  }
 
   void CheckIsDue(const v1::Job& job) {
     int64_t due_ms = 0;
     if (job.headers().empty() || !absl::SimpleAtoi(job.headers(0).value(), &due_ms)) return;
     world_.coverage.Judged("job-due");
-    if (due_ms > world_.clock.WallMs()) Fail(job.offset(), "was delivered before it was due");
+    if (const int64_t early_ms = due_ms - world_.clock.WallMs(); early_ms > 0) {
+      Fail(job.offset(), base::StrCat("was delivered by ", cluster_.machine(machine_).name(), " ",
+                                      early_ms, " ms before it was due"));
+    }
   }
 
   void Pause() {
