@@ -16,6 +16,10 @@ namespace {
 constexpr double kScrubBytesPerLog = 64 << 10;
 // Credit that was not used, because steps took too long, is kept for this long.
 constexpr int64_t kScrubCreditMs = 60'000;
+// Steps follow each other this much faster than the credit grows, so that a delay is made up for.
+constexpr double kScrubHaste = 1.25;
+// Slower steps are spaced by the credit alone.
+constexpr double kMaxScrubSpacingMs = 500;
 // A starting node has other work. The position is saved as seldom.
 constexpr int64_t kScrubRestMs = 60'000;
 constexpr int64_t kScrubRetryMs = 5'000;
@@ -77,9 +81,9 @@ void Scrubber::Earn(int64_t elapsed_ms) {
   const double pass_bytes =
       static_cast<double>(log_bytes) + static_cast<double>(logs) * kScrubBytesPerLog;
 
-  const double bytes_per_ms = pass_bytes / static_cast<double>(IntervalMs());
-  credit_bytes_ = std::min({credit_bytes_ + bytes_per_ms * static_cast<double>(elapsed_ms),
-                            bytes_per_ms * kScrubCreditMs, pass_bytes});
+  bytes_per_ms_ = pass_bytes / static_cast<double>(IntervalMs());
+  credit_bytes_ = std::min({credit_bytes_ + bytes_per_ms_ * static_cast<double>(elapsed_ms),
+                            bytes_per_ms_ * kScrubCreditMs, pass_bytes});
 }
 
 void Scrubber::Pay(const absl::StatusOr<VerifyAnswer>& answer) {
@@ -101,8 +105,8 @@ void Scrubber::Continue() {
   step_duty_.MarkDue();
   const bool is_retry = retry != retries_.end();
   const VerifyRequest request = is_retry ? retry->second.rest : *next_;
-  auto done = [this, is_retry, request](const absl::StatusOr<VerifyAnswer>& answer) {
-    is_reading_ = false;
+  auto done = [this, is_retry, request,
+               began_ms = core_.NowMs()](const absl::StatusOr<VerifyAnswer>& answer) {
     step_duty_.Cancel();
     Pay(answer);
     if (is_retry) {
@@ -110,11 +114,24 @@ void Scrubber::Continue() {
     } else {
       OnStep(answer);
     }
-    Continue();
+    Rest(began_ms, answer.ok() ? answer->bytes : 0);
   };
   if (HearsOtherReplicas(core_, request.group)) return verifier_.Step(request, done);
   core_.scope.Bind(done)(absl::StatusOr<VerifyAnswer>(
       absl::FailedPreconditionError("another replica does not answer")));
+}
+
+// Steps in a row would fill the disk's queue, although the average rate is low.
+void Scrubber::Rest(int64_t began_ms, uint64_t bytes) {
+  const double spacing_ms = static_cast<double>(bytes) / (bytes_per_ms_ * kScrubHaste);
+  const int64_t next_ms = began_ms + static_cast<int64_t>(std::min(spacing_ms, kMaxScrubSpacingMs));
+  const auto resume = [this] {
+    is_reading_ = false;
+    Continue();
+  };
+  const int64_t rest_ms = next_ms - core_.NowMs();
+  if (rest_ms <= 0) return resume();
+  core_.scope.After(rest_ms * 1'000'000, resume);
 }
 
 void Scrubber::OnStep(const absl::StatusOr<VerifyAnswer>& answer) {

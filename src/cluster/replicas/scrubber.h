@@ -41,6 +41,7 @@ class Scrubber {
   void Pay(const absl::StatusOr<VerifyAnswer>& answer);
   // Begins a step unless one is under way, or none is due.
   void Continue();
+  void Rest(int64_t began_ms, uint64_t bytes);
   void OnStep(const absl::StatusOr<VerifyAnswer>& answer);
   void OnRetried(GroupId group, const absl::StatusOr<VerifyAnswer>& answer);
   void Postpone(const VerifyRequest& rest, const absl::Status& why);
@@ -54,9 +55,10 @@ class Scrubber {
   telemetry::DutyItem position_duty_;
   std::optional<VerifyRequest> next_;  // absent until the position is loaded
   std::map<GroupId, Retry> retries_;
+  double bytes_per_ms_ = 0;  // positive before the first step
   double credit_bytes_ = 0;  // a step begins unless this is negative, and pays afterwards
   std::optional<int64_t> polled_ms_;
-  bool is_reading_ = false;
+  bool is_reading_ = false;  // or resting after a step
   bool uses_store_ = false;  // the position is being loaded or saved
   Position saved_;
   int64_t next_save_ms_ = 0;
