@@ -264,8 +264,8 @@ void Commands::Propose(Command command, const Origin& origin, Controller::Done d
       (!replica.is_leader() || replica.published_term() != origin.term)) {
     return done(core_.NoLeader(kControllerGroup), Offset());
   }
-  if (NeedsProducerBase(core_.metadata()->metadata, command)) {
-    return ProposeAfterProducerBase(std::move(command), origin, std::move(done));
+  if (const std::optional<Command> jump = ChooseProducerIdJump(command)) {
+    return ProposeAfterJump(*jump, std::move(command), origin, std::move(done));
   }
   if (absl::Status status = Complete(core_.metadata()->metadata, command); !status.ok()) {
     return done(std::move(status), Offset());
@@ -294,14 +294,27 @@ void Commands::Propose(Command command, const Origin& origin, Controller::Done d
   core_.controller->Propose(command, origin.request_id, std::move(done));
 }
 
-void Commands::ProposeAfterProducerBase(Command command, Origin origin, Controller::Done done) {
-  const SetProducerBase first =
-      ChooseProducerBase(core_.metadata()->metadata, core_.dependencies.random->Next());
+std::optional<Command> Commands::ChooseProducerIdJump(const Command& command) const {
+  const auto view = core_.metadata();
+  env::Random& random = *core_.dependencies.random;
+  if (NeedsProducerBase(view->metadata, command)) {
+    return ChooseProducerBase(view->metadata, random.Next());
+  }
+
+  // No node can tell whether all of them were restored from snapshots before this start.
+  const bool is_first_block = std::holds_alternative<AllocateProducerIds>(command) && !has_jumped_;
+  if (!is_first_block || !HasProducerBase(view->metadata)) return std::nullopt;
+  return ChooseProducerIdSkip(random.Next());
+}
+
+void Commands::ProposeAfterJump(const Command& jump, Command command, Origin origin,
+                                Controller::Done done) {
   core_.controller->Propose(
-      first, "",
+      jump, "",
       [this, waiting = std::move(command), from = std::move(origin), then = std::move(done)](
           const absl::StatusOr<CommandResult>& result, Offset applied) mutable {
         if (!result.ok()) return then(result.status(), applied);
+        has_jumped_ = true;
         // Posted, so that it does not run inside the controller's call.
         core_.loop().Post([this, next = std::move(waiting), sender = std::move(from),
                            respond = std::move(then)]() mutable {

@@ -84,7 +84,9 @@ class Commands {
                absl::AnyInvocable<void(absl::StatusOr<CommandResponse>)> respond);
   void RunHere(Command command, Origin origin, Controller::Done done);
   void Propose(Command command, const Origin& origin, Controller::Done done);
-  void ProposeAfterProducerBase(Command command, Origin origin, Controller::Done done);
+  // The random jump of the producer IDs that must precede `command`, if any (docs/adr/0091).
+  std::optional<Command> ChooseProducerIdJump(const Command& command) const;
+  void ProposeAfterJump(const Command& jump, Command command, Origin origin, Controller::Done done);
   // Proposes the first node and the default topic, unless the metadata has had them.
   void FormCluster();
   // Fills in the values that the sender leaves open: placement, time, ids.
@@ -97,6 +99,7 @@ class Commands {
       base::SharedPool::New("changes that wait for the controller", kMaxPendingCommands);
   PendingCommands pending_{core_};
   std::atomic<bool> skips_producer_ids_{false};
+  std::atomic<bool> has_jumped_{false};  // this process has committed such a jump
 };
 
 }  // namespace cairn::cluster

@@ -27,9 +27,10 @@ ApplyResult ApplyTo(Metadata& metadata, const RecoverPartitions& c) {
 }
 
 ApplyResult ApplyTo(Metadata& metadata, const AllocateProducerIds& c) {
-  if (c.count < 1 || c.count > kMaxProducerIdBlock) {
+  const int64_t limit = HasProducerBase(metadata) ? kMaxProducerIdSkip : kMaxProducerIdBlock;
+  if (c.count < 1 || c.count > limit) {
     return absl::InvalidArgumentError(
-        base::StrCat("a block has 1 to ", kMaxProducerIdBlock, " producer ids, not ", c.count));
+        base::StrCat("a block has 1 to ", limit, " producer ids, not ", c.count));
   }
   if (metadata.next_producer_id > INT64_MAX - c.count) {
     return absl::ResourceExhaustedError("producer ids are exhausted");

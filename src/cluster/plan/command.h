@@ -302,6 +302,8 @@ struct AllocateProducerIds {
 };
 // A block this large lasts a node for long and wastes nothing that matters of 2^63.
 inline constexpr int64_t kMaxProducerIdBlock = 1'000'000;
+// The limit in a cluster with a producer base, which also skips IDs with this command.
+inline constexpr int64_t kMaxProducerIdSkip = int64_t{1} << 28;
 
 // Whoever proposes it has seen that the texts are a model and a policy of it; here they are texts.
 // Errors: ABORTED when another version than the expected one is set.

@@ -8,7 +8,7 @@
 namespace cairn::cluster {
 namespace {
 
-// More IDs than a cluster gives out in its life.
+// More IDs than a cluster gives out or skips while it keeps the state of one producer.
 constexpr int64_t kOwnProducerIds = int64_t{1} << 36;
 
 }  // namespace
@@ -37,6 +37,11 @@ SetProducerBase ChooseProducerBase(const Metadata& metadata, uint64_t random) {
   return {.base = std::min(lowest, kMaxForeignProducers - offset) + offset};
 }
 
+AllocateProducerIds ChooseProducerIdSkip(uint64_t random) {
+  constexpr int64_t kLeast = kMaxProducerIdSkip / 2;
+  return {.count = kLeast + static_cast<int64_t>(random % kLeast)};
+}
+
 bool HasIssued(const Metadata& metadata, int64_t producer_id) {
   return producer_id >= 0 && producer_id < metadata.next_producer_id &&
          !metadata.foreign_producers.Contains(producer_id) &&
@@ -45,8 +50,7 @@ bool HasIssued(const Metadata& metadata, int64_t producer_id) {
 
 bool IsForeignProducer(const Metadata& metadata, int64_t producer_id) {
   if (producer_id < metadata.next_producer_id) return !HasIssued(metadata, producer_id);
-  return HasProducerBase(metadata) &&
-         producer_id - metadata.skipped_producers.end >= kOwnProducerIds;
+  return HasProducerBase(metadata) && producer_id - metadata.next_producer_id >= kOwnProducerIds;
 }
 
 }  // namespace cairn::cluster

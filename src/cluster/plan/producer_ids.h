@@ -26,6 +26,9 @@ bool UsesProducerBase(const Metadata& metadata);
 bool NeedsProducerBase(const Metadata& metadata, const Command& command);
 // `random` is uniformly distributed.
 SetProducerBase ChooseProducerBase(const Metadata& metadata, uint64_t random);
+// Skips so many IDs that those of a future which a snapshot has undone are not issued again.
+// Requires a base.
+AllocateProducerIds ChooseProducerIdSkip(uint64_t random);
 
 // Whether a node of this cluster has reserved the ID.
 bool HasIssued(const Metadata& metadata, int64_t producer_id);
