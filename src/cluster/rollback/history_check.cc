@@ -1,5 +1,6 @@
 #include "cluster/rollback/history_check.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -15,6 +16,8 @@ namespace {
 // Replicas may still be opening at the first one.
 constexpr int kChecksAfterRollback = 3;
 constexpr int64_t kHistoryCheckPauseMs = 5'000;
+// While a node is absent, the pause grows to five minutes.
+constexpr int64_t kMaxHistoryCheckPauses = 60;
 // A few restarts may lie between the reused term and the check.
 constexpr size_t kStampedTerms = 8;
 constexpr int64_t kStampingMs = 2'000;
@@ -58,15 +61,18 @@ void StampTerms(const NodeCore& core, ReplicaEnds& ends) {
 }
 
 void HistoryCheck::Poll() {
-  if (core_.rollback->TakePeersRollback()) remaining_checks_ = kChecksAfterRollback;
+  if (core_.rollback->TakeRollback()) {
+    remaining_checks_ = kChecksAfterRollback;
+    incomplete_checks_ = 0;
+    next_check_ms_ = 0;
+  }
   const bool is_due = remaining_checks_ > 0 || !divergences_.empty();
   if (!is_due || is_checking_ || core_.NowMs() < next_check_ms_) return;
 
   is_checking_ = true;
   CollectEnds(core_, [this](const EndsOfNodes& ends) {
     is_checking_ = false;
-    next_check_ms_ = core_.NowMs() + kHistoryCheckPauseMs;
-    if (remaining_checks_ > 0) --remaining_checks_;
+    ScheduleNext(ends);
 
     // Only the two nodes' answers end a finding.
     std::erase_if(divergences_, [&ends](const auto& found) {
@@ -81,6 +87,18 @@ void HistoryCheck::Poll() {
       core_.Event(EventLevel::kError, "replicas differ", {{"error", Trouble()}});
     }
   });
+}
+
+// A node that has not answered may hold the other history, so such a check does not count.
+void HistoryCheck::ScheduleNext(const EndsOfNodes& ends) {
+  const auto has_answered = [&ends](NodeId node) { return ends.contains(node); };
+  const bool is_complete =
+      has_answered(core_.id()) && std::ranges::all_of(core_.OtherMembers(), has_answered);
+  if (is_complete && remaining_checks_ > 0) --remaining_checks_;
+  incomplete_checks_ = is_complete ? 0 : incomplete_checks_ + 1;
+
+  const int64_t pauses = std::clamp<int64_t>(incomplete_checks_, 1, kMaxHistoryCheckPauses);
+  next_check_ms_ = core_.NowMs() + pauses * kHistoryCheckPauseMs;
 }
 
 std::string HistoryCheck::Trouble() const {

@@ -1,7 +1,8 @@
 // HistoryCheck: after the rollback of a node, compares the logs of all replicas.
 //
 // Before it was found, the restored node may have helped to elect a second leader for a term that
-// it had forgotten. Raft takes the entries of the two for equal (docs/adr/0087).
+// it had forgotten. Raft takes the entries of the two for equal (docs/adr/0087). The
+// logs are compared again after each later start, because a finding is not stored.
 //
 // Belongs to the controller's loop.
 #pragma once
@@ -36,8 +37,11 @@ class HistoryCheck {
   std::string Trouble() const;
 
  private:
+  void ScheduleNext(const EndsOfNodes& ends);
+
   NodeCore& core_;
   int remaining_checks_ = 0;
+  int64_t incomplete_checks_ = 0;  // in a row
   int64_t next_check_ms_ = 0;
   bool is_checking_ = false;
   bool has_logged_ = false;

@@ -23,8 +23,7 @@ RollbackWatch::RollbackWatch(NodeCore& core) : core_(core) {
   core.peers.Serve<calls::TellMark>([this](NodeId from, const MarkNotice& notice, auto respond) {
     {
       const base::MutexLock lock(mutex_);
-      if (consensus::FollowsRollback(history_.MarkOf(from), notice.mark))
-        has_peer_gone_back_ = true;
+      if (consensus::FollowsRollback(history_.MarkOf(from), notice.mark)) has_new_rollback_ = true;
       if (history_.NotePeer(from, notice.mark)) is_due_ = true;
     }
     respond(absl::OkStatus());
@@ -36,6 +35,7 @@ absl::Status RollbackWatch::Load() {
   durable_ = history.last();
   const base::MutexLock lock(mutex_);
   history_ = std::move(history);
+  has_new_rollback_ = history_.KnowsRollback();
   return absl::OkStatus();
 }
 
@@ -44,9 +44,9 @@ bool RollbackWatch::went_back() const {
   return history_.went_back();
 }
 
-bool RollbackWatch::TakePeersRollback() {
+bool RollbackWatch::TakeRollback() {
   const base::MutexLock lock(mutex_);
-  return std::exchange(has_peer_gone_back_, false);
+  return std::exchange(has_new_rollback_, false);
 }
 
 std::set<NodeId> RollbackWatch::KnownPeers() const {

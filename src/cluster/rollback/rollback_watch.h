@@ -40,8 +40,9 @@ class RollbackWatch {
   // ---- any thread ----
   // True from a finding until EndRollback.
   bool went_back() const;
-  // Whether a peer's mark has shown a rollback of its disk since the last call.
-  bool TakePeersRollback();
+  // Whether a peer's mark has shown a rollback of its disk since the last call. The first call
+  // also counts those of all nodes before this start.
+  bool TakeRollback();
   // The other members, with those that this node's metadata is too old to know.
   std::set<NodeId> KnownPeers() const;
   // As those of consensus::PeerTransport::Handler.
@@ -64,7 +65,7 @@ class RollbackWatch {
   consensus::DiskHistory history_ CAIRN_GUARDED_BY(mutex_);
   bool is_due_ CAIRN_GUARDED_BY(mutex_) = false;    // the history differs from the stored one
   bool is_found_ CAIRN_GUARDED_BY(mutex_) = false;  // in this process
-  bool has_peer_gone_back_ CAIRN_GUARDED_BY(mutex_) = false;
+  bool has_new_rollback_ CAIRN_GUARDED_BY(mutex_) = false;
   std::set<NodeId> met_ CAIRN_GUARDED_BY(mutex_);
 
   bool is_storing_ = false;

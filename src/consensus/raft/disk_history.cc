@@ -68,6 +68,11 @@ bool DiskHistory::NotePeer(NodeId peer, const DiskMark& mark) {
   return true;
 }
 
+bool DiskHistory::KnowsRollback() const {
+  const auto has_gone_back = [](const auto& peer) { return FollowsRollback({}, peer.second); };
+  return counter() >= kCountersPerRollback || std::ranges::any_of(peers_, has_gone_back);
+}
+
 std::string DiskHistory::Encode() const {
   std::string bytes;
   base::AppendLittleEndian<uint8_t>(bytes, went_back_ ? 1 : 0);

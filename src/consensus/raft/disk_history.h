@@ -41,6 +41,8 @@ class DiskHistory {
   DiskMark MarkOf(NodeId peer) const;
   // Returns whether the mark is news.
   bool NotePeer(NodeId peer, const DiskMark& mark);
+  // Whether this disk or that of a peer has ever been found to have gone back.
+  bool KnowsRollback() const;
 
   std::string Encode() const;
   // "" is the empty history. Errors: DATA_LOSS.

@@ -455,7 +455,7 @@ TEST_F(RollbackTest, EntriesAtOtherOffsetsAreAConflictAndNoDiskFault) {
   EXPECT_FALSE(replica->closed());
 }
 
-TEST_F(RollbackTest, TwoHistoriesInOneTermAreReported) {
+TEST_F(RollbackTest, TwoHistoriesInOneTermAreReportedAcrossRestarts) {
   ASSERT_NO_FATAL_FAILURE(CreateOn({0, 1, 2}));
   ASSERT_NO_FATAL_FAILURE(Write("first"));
   for (size_t number = 0; number < 3; ++number) At(number).Crash(false);
@@ -472,6 +472,17 @@ TEST_F(RollbackTest, TwoHistoriesInOneTermAreReported) {
   At(1).Boot();
   ASSERT_TRUE(Within(60, [&] { return Says(2, "different committed entries"); }))
       << WhatIsSaidBy(2);
+
+  // Also after a restart, when the node with the other history comes late.
+  for (size_t number = 0; number < 3; ++number) At(number).Crash(false);
+  At(0).Boot();
+  At(2).Boot();
+  Pass(60);
+  At(1).Boot();
+  for (size_t number = 0; number < 3; ++number) {
+    ASSERT_TRUE(Within(60, [&] { return Says(number, "different committed entries"); }))
+        << WhatIsSaidBy(number);
+  }
   for (int round = 0; round < 2; ++round) {
     Accept(1, {.keep = ids_[1]});
     Pass(15);
@@ -540,6 +551,27 @@ TEST_F(GrownClusterRollbackTest, ASingleNodeStartsFromItsOwnSnapshot) {
   At(0).Boot();
   ASSERT_NO_FATAL_FAILURE(Write("third"));
   ExpectHealedWith({"first", "third"});
+}
+
+TEST_F(GrownClusterRollbackTest, ARestoredSingleNodeIssuesNoProducerIdAgain) {
+  std::set<int64_t> issued;
+  const auto allocate = [&] {
+    absl::StatusOr<int64_t> id;
+    ASSERT_TRUE(Within(30, [&] {
+      if (!At(0).up()) return false;
+      id = Await<int64_t>([&](const auto& done) { At(0).node().AllocateProducerId(done); });
+      return id.ok();
+    })) << id.status();
+    EXPECT_TRUE(issued.insert(*id).second) << *id;
+  };
+  allocate();
+  Pass(4);
+  const Disk snapshot = At(0).CopyDisk();
+  for (int future = 0; future < 3; ++future) {
+    Restore(0, snapshot);
+    At(0).Boot();
+    allocate();
+  }
 }
 
 TEST_F(GrownClusterRollbackTest, ASnapshotFromWhenTheNodeWasAloneIsRebuilt) {
