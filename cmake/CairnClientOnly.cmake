@@ -7,7 +7,8 @@ add_subdirectory(src/base)
 cairn_layer(env EXCEPTIONS
   SOURCES src/env/blocking_connection.cc src/env/file_reaper.cc src/env/files.cc src/env/host_port.cc src/env/ownership.cc
           src/env/posix_error.cc src/env/posix_file.cc src/env/posix_file_system.cc src/env/posix_lock.cc src/env/posix_owner.cc
-          src/env/sync_pool.cc src/env/system_clock.cc src/env/task_thread.cc src/env/text_file.cc src/env/timer_queue.cc
+          src/env/resolve.cc src/env/resolver.cc src/env/sync_pool.cc src/env/system_clock.cc src/env/task_thread.cc
+          src/env/text_file.cc src/env/timer_queue.cc
   DEPENDS cairn::base absl::flat_hash_map absl::inlined_vector Threads::Threads)
 cairn_layer(log EXCEPTIONS
   SOURCES src/log/compression.cc src/log/entry.cc src/log/gzip.cc src/log/portable_frames.cc src/log/records.cc src/log/snappy_codec.cc

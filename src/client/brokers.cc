@@ -35,8 +35,11 @@ bool IsReason(const std::optional<base::ErrorInfo>& info, std::string_view reaso
 
 }  // namespace
 
-Brokers::Brokers(std::vector<std::string> seeds, ChannelFactory factory)
-    : factory_(std::move(factory)), next_replica_(std::random_device{}()) {
+Brokers::Brokers(std::vector<std::string> seeds, ChannelFactory factory,
+                 env::Resolver::LookUp look_up)
+    : factory_(std::move(factory)),
+      slow_names_(std::move(look_up)),
+      next_replica_(std::random_device{}()) {
   for (std::string& seed : seeds) {
     const bool known = std::any_of(nodes_.begin(), nodes_.end(),
                                    [&](const Node& node) { return node.address == seed; });
@@ -56,9 +59,17 @@ size_t Brokers::IndexOf(const std::string& address) {
 
 bool Brokers::IsShunned(size_t index) const { return nodes_[index].shunned_until > Clock::now(); }
 
-bool Brokers::IsUsable(size_t index) const {
+// gRPC's later lookups of a channel's name delay no call.
+bool Brokers::HasSlowName(size_t index) {
+  Node& node = nodes_[index];
+  const bool is_checked = node.channel == nullptr && nodes_.size() > 1;
+  node.had_slow_name = is_checked && slow_names_.IsSlow(HostOf(node.address));
+  return node.had_slow_name;
+}
+
+bool Brokers::IsUsable(size_t index) {
   const Node& node = nodes_[index];
-  return !IsShunned(index) && (node.worked || node.failures < kTries);
+  return !IsShunned(index) && (node.worked || node.failures < kTries) && !HasSlowName(index);
 }
 
 Broker Brokers::Use(size_t index) {
@@ -67,15 +78,15 @@ Broker Brokers::Use(size_t index) {
   return {.address = node.address, .channel = node.channel};
 }
 
-// The one in use, the next that did not fail lately, or the one whose failure is longest ago.
+// The one in use, the next that did not fail lately, or the one whose failure is longest ago. A
+// node with a slow name is the last choice.
 Broker Brokers::AnyLocked() {
   for (size_t i = 0; i < nodes_.size(); ++i) {
     const size_t index = (current_ + i) % nodes_.size();
-    if (!IsShunned(index)) return Use(current_ = index);
+    if (!IsShunned(index) && !HasSlowName(index)) return Use(current_ = index);
   }
-  const auto oldest =
-      std::min_element(nodes_.begin(), nodes_.end(),
-                       [](const Node& a, const Node& b) { return a.failed_at < b.failed_at; });
+  const auto oldest = std::ranges::min_element(
+      nodes_, {}, [](const Node& node) { return std::pair(node.had_slow_name, node.failed_at); });
   return Use(current_ = static_cast<size_t>(oldest - nodes_.begin()));
 }
 
@@ -274,7 +285,7 @@ void Brokers::OnAnswered(const std::string& topic, const std::string& address,
 
 size_t Brokers::count() const {
   base::MutexLock lock(mutex_);
-  return nodes_.size();
+  return static_cast<size_t>(std::ranges::count(nodes_, false, &Node::had_slow_name));
 }
 
 std::vector<std::string> Brokers::Addresses() const {

@@ -1,10 +1,11 @@
 // Brokers: the nodes of a cluster as a client knows them: a channel to each, which of them answer,
 // and who leads and holds which partition.
 //
-// Begins with the addresses the application named and learns the others from DescribeTopic. Never
-// blocks: a call that failed is reported here, and what is known is then asked for again in the
-// background. What is known may be old; whoever is asked then says so (NOT_LEADER), or passes
-// the request on.
+// Begins with the addresses the application named and learns the others from DescribeTopic. It
+// never waits for a node: a call that failed is reported here, and what is known is then asked for
+// again in the background. What is known may be old; the node that is asked then says so
+// (NOT_LEADER), or passes the request on. The first choice of a node waits briefly for the lookup
+// of its name, and prefers other nodes if that is slow.
 //
 // Thread-safe.
 #pragma once
@@ -23,6 +24,7 @@
 #include "base/mutex.h"
 #include "client/channel.h"
 #include "client/open_calls.h"
+#include "client/slow_names.h"
 
 namespace grpc {
 class Channel;
@@ -45,7 +47,8 @@ class Brokers {
   using Clock = std::chrono::steady_clock;
 
   // `seeds` are not empty.
-  Brokers(std::vector<std::string> seeds, ChannelFactory factory);
+  Brokers(std::vector<std::string> seeds, ChannelFactory factory,
+          env::Resolver::LookUp look_up = env::ResolveHost);
   ~Brokers();
 
   // For what any node answers. Stays the same until it fails.
@@ -74,7 +77,7 @@ class Brokers {
   // no node has answered. One question at a time.
   void RefreshIfOlder(const std::string& topic, Clock::duration age);
 
-  // How many there are to try, and their addresses as one text for messages.
+  // The number of nodes to try, without those whose names are slow.
   size_t count() const;
   // The seeds, and then the nodes that were discovered.
   std::vector<std::string> Addresses() const;
@@ -92,6 +95,7 @@ class Brokers {
     bool worked = false;  // ever
     int failures = 0;     // to reach it, since it last answered
     std::string rack = {};
+    bool had_slow_name = false;  // when it was last considered
   };
   struct Partition {
     std::string leader;                 // empty: unknown
@@ -108,7 +112,8 @@ class Brokers {
                    const absl::Status& status, bool away);
   size_t IndexOf(const std::string& address) CAIRN_REQUIRES(mutex_);
   bool IsShunned(size_t index) const CAIRN_REQUIRES(mutex_);
-  bool IsUsable(size_t index) const CAIRN_REQUIRES(mutex_);
+  bool HasSlowName(size_t index) CAIRN_REQUIRES(mutex_);
+  bool IsUsable(size_t index) CAIRN_REQUIRES(mutex_);
   Broker Use(size_t index) CAIRN_REQUIRES(mutex_);
   Broker AnyLocked() CAIRN_REQUIRES(mutex_);
   std::optional<Broker> KnownLeaderLocked(const std::string& topic, int32_t partition)
@@ -120,6 +125,7 @@ class Brokers {
                   const v1::DescribeTopicResponse& response, grpc::ClientContext* context);
 
   const ChannelFactory factory_;
+  SlowNames slow_names_;
   mutable base::Mutex mutex_;
   const std::shared_ptr<OpenCalls> asked_ = std::make_shared<OpenCalls>();
   std::vector<Node> nodes_ CAIRN_GUARDED_BY(mutex_);  // the seeds first; only grows

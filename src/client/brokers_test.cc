@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <future>
 #include <set>
+#include <thread>
 
 #include "base/error_info.h"
 #include "cairn/v1/admin.pb.h"
@@ -34,9 +36,40 @@ class BrokersTest : public testing::Test {
                            metadata);
   }
 
-  const std::shared_ptr<Brokers> brokers_ = std::make_shared<Brokers>(
-      std::vector<std::string>{"a:1", "b:1"}, [](const std::string&) { return nullptr; });
+  // The lookups of `slow` end only when the test sets slow_answer_.
+  std::shared_ptr<Brokers> MakeBrokers(const std::string& slow) {
+    return std::make_shared<Brokers>(
+        std::vector<std::string>{"a:1", "b:1"}, [](const std::string&) { return nullptr; },
+        [slow, answer = slow_result_](const std::string& host) -> env::Resolver::Addresses {
+          if (host == slow) return answer.get();
+          return std::vector<std::string>{"127.0.0.1"};
+        });
+  }
+
+  std::promise<env::Resolver::Addresses> slow_answer_;
+  const std::shared_future<env::Resolver::Addresses> slow_result_ = slow_answer_.get_future();
+  std::shared_ptr<Brokers> brokers_ = MakeBrokers("");
 };
+
+TEST_F(BrokersTest, ASeedWithASlowNameIsTheLastChoice) {
+  brokers_ = MakeBrokers("a");
+  EXPECT_EQ(brokers_->Any().address, "b:1");
+  brokers_->Failed("b:1", "t", -1, absl::UnavailableError("gone"));
+  EXPECT_EQ(brokers_->Any().address, "b:1");
+  EXPECT_EQ(brokers_->count(), 1u);
+  slow_answer_.set_value(absl::UnavailableError("no such host"));
+}
+
+TEST_F(BrokersTest, ALeaderWithASlowNameIsUsedOnceItsNameIsFound) {
+  brokers_ = MakeBrokers("c");
+  Learn(3);
+  EXPECT_EQ(brokers_->Leader("t", 0).address, "a:1");
+  for (int i = 0; i < 3; ++i) EXPECT_NE(brokers_->Replica("t", 0).address, "c:1");
+
+  slow_answer_.set_value(std::vector<std::string>{"127.0.0.1"});
+  while (brokers_->Leader("t", 0).address != "c:1") std::this_thread::yield();
+  EXPECT_EQ(brokers_->count(), 3u);
+}
 
 TEST_F(BrokersTest, StaysWithTheFirstUntilItFails) {
   EXPECT_EQ(brokers_->Any().address, "a:1");

@@ -179,11 +179,16 @@ std::string_view WithoutScheme(std::string_view address) {
 // Proxies for the web (http_proxy, https_proxy) know no broker, and none knows the way to this
 // machine. One that is meant for gRPC is used.
 bool UsesProxy(const std::string& address) {
-  const auto to = env::ParseHostPort(WithoutScheme(address));
-  return std::getenv("grpc_proxy") != nullptr && to.ok() && !env::IsLoopback(to->host);
+  const std::string host = HostOf(address);
+  return std::getenv("grpc_proxy") != nullptr && !host.empty() && !env::IsLoopback(host);
 }
 
 }  // namespace
+
+std::string HostOf(std::string_view address) {
+  const auto parsed = env::ParseHostPort(WithoutScheme(address));
+  return parsed.ok() ? parsed->host : "";
+}
 
 absl::StatusOr<std::vector<std::string>> SplitAddresses(std::string_view list) {
   std::vector<std::string> addresses;

@@ -19,6 +19,9 @@ namespace cairn::client {
 // "a:1,b:2" as {"a:1", "b:2"}. Errors: INVALID_ARGUMENT naming the part that is not HOST:PORT.
 absl::StatusOr<std::vector<std::string>> SplitAddresses(std::string_view list);
 
+// The host that gRPC looks up for `address`. Empty if the address is invalid.
+std::string HostOf(std::string_view address);
+
 // A channel to one address. Does not connect yet. Thread-safe.
 using ChannelFactory = std::function<std::shared_ptr<grpc::Channel>(const std::string& address)>;
 
