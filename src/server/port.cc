@@ -15,6 +15,7 @@ Port::Port(env::EventLoop& loop, std::unique_ptr<env::Listener> listener,
       guards_(std::move(guards)),
       options_(std::move(options)),
       acceptor_(loop, guards_.on_tls_refused),
+      peer_acceptor_(loop, guards_.on_tls_refused),
       refusals_(loop),
       multiplexer_(loop, std::move(listener), Handlers(),
                    {.tls = options_.clients_tls, .limits = options_.limits}) {
@@ -47,6 +48,7 @@ void Port::Stop() {
   multiplexer_.Stop();
   if (gateway_) gateway_->Stop();
   acceptor_.Stop();
+  peer_acceptor_.Stop();
   for (const auto& acceptor : lane_acceptors_) acceptor->Stop();
   refusals_.Stop();
 }
@@ -95,7 +97,7 @@ void Port::ServeHttp(Connection connection, std::string first_bytes) {
 
 void Port::RoutePeer(Connection connection, std::string first_bytes) {
   const std::optional<size_t> lane = consensus::LaneOfFirstByte(first_bytes[0]);
-  if (!lane) return AcceptPeer(acceptor_, std::move(connection), std::move(first_bytes));
+  if (!lane) return AcceptPeer(peer_acceptor_, std::move(connection), std::move(first_bytes));
   const std::string peer = connection->peer_address();
   const std::optional<int> descriptor = connection->ReleaseDescriptor();
   if (!descriptor) return NoteRejected(peer, "the connection has no socket to hand over");

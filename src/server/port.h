@@ -94,6 +94,7 @@ class Port {
   const Guards guards_;
   const Options options_;
   security::TlsAcceptor acceptor_;
+  security::TlsAcceptor peer_acceptor_;  // peers do not wait behind clients
   std::vector<std::unique_ptr<security::TlsAcceptor>> lane_acceptors_;
   rpc::Refusals refusals_;
   port::PortMultiplexer multiplexer_;
