@@ -7,6 +7,7 @@ cairn_layer(security EXCEPTIONS JOINS json
           casbin/subject_hierarchy.cc casbin/syntax.cc casbin/value.cc
           tls/certificate_authority.cc tls/certificate_chain.cc tls/distinguished_name.cc tls/node_rule.cc tls/own_certificate.cc tls/openssl.cc tls/peer_certificate.cc tls/refusal.cc tls/revocation_lists.cc tls/revoked_serials.cc
           tls/tls_acceptor.cc tls/tls_connection.cc tls/tls_context.cc tls/tls_identity.cc tls/trust_anchors.cc
+          tls/waiting_connection.cc
           users/authorization.cc users/current_users.cc users/logins.cc users/password.cc users/password_file.cc users/sasl.cc users/scram.cc users/scram_client.cc users/user.cc
   DEPENDS cairn::base cairn::env OpenSSL::SSL OpenSSL::Crypto absl::flat_hash_map absl::hash absl::time cairn::json PkgConfig::cairn_re2)
 cairn_test(security

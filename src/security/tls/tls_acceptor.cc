@@ -1,10 +1,19 @@
 #include "security/tls/tls_acceptor.h"
 
-#include <deque>
 #include <future>
+#include <map>
 #include <utility>
 
+#include "security/tls/waiting_connection.h"
+
 namespace cairn::security {
+
+namespace {
+
+// Between the starts of two handshakes, the loop serves the connections that it already has.
+constexpr int64_t kHandshakePauseNs = 200'000;
+
+}  // namespace
 
 struct TlsAcceptor::State : std::enable_shared_from_this<State> {
   struct Waiting {
@@ -18,11 +27,28 @@ struct TlsAcceptor::State : std::enable_shared_from_this<State> {
   State(env::Executor& on, Refused on_refused, size_t limit)
       : executor(on), refused(std::move(on_refused)), max_handshakes(limit) {}
 
-  Waiting TakeOldest() {
-    Waiting oldest = std::move(queue.front());
-    queue.pop_front();
-    executor.Cancel(oldest.timer);
-    return oldest;
+  bool MayBegin() const { return !is_pausing && under_way < max_handshakes; }
+
+  void Enqueue(Waiting one) {
+    if (queue.size() >= kMaxWaitingTlsHandshakes) Refuse(Take(queue.begin()->first));
+
+    const uint64_t number = next_number++;
+    one.connection = std::make_unique<WaitingConnection>(
+        std::move(one.connection), executor, [weak = weak_from_this(), number] {
+          const auto self = weak.lock();
+          if (self != nullptr && self->queue.contains(number)) self->Take(number);
+        });
+    one.timer = executor.PostAfter(kTlsQueueTimeoutNs, [weak = weak_from_this(), number] {
+      const auto self = weak.lock();
+      if (self != nullptr && self->queue.contains(number)) self->Refuse(self->Take(number));
+    });
+    queue.emplace(number, std::move(one));
+  }
+
+  Waiting Take(uint64_t number) {
+    Waiting one = std::move(queue.extract(number).mapped());
+    executor.Cancel(one.timer);
+    return one;
   }
 
   void Refuse(const Waiting& one) const {
@@ -43,18 +69,35 @@ struct TlsAcceptor::State : std::enable_shared_from_this<State> {
           if (!accepted.ok()) return self->refused(peer, accepted.status());
           done(*std::move(accepted));
         });
+
+    // Posted, so that the pause follows the handshake's first step, which does most of its work.
+    is_pausing = true;
+    executor.Post([self = shared_from_this()] {
+      self->executor.PostAfter(kHandshakePauseNs, [self] { self->OnPauseEnded(); });
+    });
   }
 
   void OnHandshakeEnded() {
     --under_way;
-    if (!queue.empty()) Begin(TakeOldest());
+    BeginNewest();
+  }
+
+  void OnPauseEnded() {
+    is_pausing = false;
+    BeginNewest();
+  }
+
+  void BeginNewest() {
+    if (MayBegin() && !queue.empty()) Begin(Take(queue.rbegin()->first));
   }
 
   env::Executor& executor;
   const Refused refused;
   const size_t max_handshakes;
   size_t under_way = 0;
-  std::deque<Waiting> queue;
+  bool is_pausing = false;
+  std::map<uint64_t, Waiting> queue;  // in the order of arrival
+  uint64_t next_number = 0;
   bool stopped = false;
 };
 
@@ -66,14 +109,8 @@ void TlsAcceptor::Accept(std::unique_ptr<env::Connection> connection, std::strin
   if (state_->stopped) return;
   State::Waiting one{std::move(connection), std::move(received), std::move(context),
                      std::move(done)};
-  if (state_->under_way < state_->max_handshakes) return state_->Begin(std::move(one));
-  if (state_->queue.size() >= kMaxWaitingTlsHandshakes) return state_->Refuse(one);
-  // All wait equally long, so the timer that fires is that of the oldest.
-  one.timer = state_->executor.PostAfter(kTlsQueueTimeoutNs, [weak = std::weak_ptr(state_)] {
-    const auto state = weak.lock();
-    if (state != nullptr && !state->queue.empty()) state->Refuse(state->TakeOldest());
-  });
-  state_->queue.push_back(std::move(one));
+  if (state_->MayBegin()) return state_->Begin(std::move(one));
+  state_->Enqueue(std::move(one));
 }
 
 void TlsAcceptor::Stop() {

@@ -1,4 +1,9 @@
-// TlsAcceptor: the server's side of TLS handshakes, so many at a time. The others wait in order.
+// TlsAcceptor: the server's side of TLS handshakes, which finishes work before it begins more.
+//
+// It starts one handshake at a time, and lets the loop serve the begun ones and its established
+// connections before the next. A handshake that waits for its client delays no other, up to a
+// limit. Of the waiting connections, the newest goes first: under overload, the oldest one's client
+// is about to give up, and the work for it would be lost. Those that have given up are dropped.
 #pragma once
 
 #include <cstddef>
@@ -17,6 +22,7 @@ inline constexpr int64_t kTlsHandshakeTimeoutNs = 5'000'000'000;
 // Handshakes under way; each costs about 50 KiB of OpenSSL's.
 inline constexpr size_t kMaxTlsHandshakes = 512;
 // Connections that wait for their handshake; each holds its ClientHello, of at most 16 KiB.
+// Beyond this number, the oldest one is closed.
 inline constexpr size_t kMaxWaitingTlsHandshakes = 4096;
 // Kafka clients have given up after this long.
 inline constexpr int64_t kTlsQueueTimeoutNs = 30'000'000'000;

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <openssl/ssl.h>
 
 #include <array>
 #include <functional>
@@ -119,20 +120,70 @@ TEST_F(TlsConnectionTest, HandshakesBeyondTheLimitWaitForTheirTurnOrTheirTimeout
     overloaded += absl::IsResourceExhausted(why) ? 1 : 0;
   };
   TlsAcceptor acceptor(executor_, refused, 1);
-  // Only the second client speaks. Each of the others holds the one place until it times out.
+  // Only the last client speaks. Each of the others holds the one place until it times out.
   std::vector<std::unique_ptr<env::Connection>> clients;
   for (int i = 0; i < 12; ++i) {
     clients.push_back(ConnectRaw());
     acceptor.Accept(std::move(raw_server_), "", context, [&](auto) { ++served; });
-    if (i != 1) continue;
-    TlsConnection::Connect(std::move(clients[1]), "b", Client(lab_.IssueClient("alice")), executor_,
-                           kTlsQueueTimeoutNs,
+    if (i != 11) continue;
+    TlsConnection::Connect(std::move(clients[11]), "b", Client(lab_.IssueClient("alice")),
+                           executor_, kTlsQueueTimeoutNs,
                            [this](Opened opened) { client_ = std::move(opened); });
   }
-  EXPECT_EQ(served, 1U);
+  executor_.RunFor(kTlsHandshakeTimeoutNs + kSecond);
+  EXPECT_EQ(served, 1U) << "the newest connection goes first";
   EXPECT_EQ(overloaded, 0U);
   executor_.RunFor(2 * kTlsQueueTimeoutNs);
   EXPECT_GT(overloaded, 0U);
+}
+
+TEST_F(TlsConnectionTest, AWaitingConnectionWhoseClientHasLeftGetsNoHandshake) {
+  const auto context = Server(lab_.IssueNode("node-1"));
+  size_t failed = 0;
+  TlsAcceptor acceptor(
+      executor_, [&](const std::string&, const absl::Status&) { ++failed; }, 1);
+  const auto silent = ConnectRaw();
+  acceptor.Accept(std::move(raw_server_), "", context, [](auto) {});
+  auto leaving = ConnectRaw();
+  acceptor.Accept(std::move(raw_server_), "", context, [](auto) {});
+  leaving->Write(std::string(300, 'x'), [&](const absl::Status&) { leaving->Close(); });
+
+  executor_.RunFor(2 * kTlsQueueTimeoutNs);
+  EXPECT_EQ(failed, 1U) << "only the silent client's handshake has begun";
+}
+
+TEST_F(TlsConnectionTest, AStormOfSlowHandshakesEndsWithoutATimeout) {
+  const auto context = Server(lab_.IssueNode("node-1"));
+  // Each signature takes a tenth of a handshake's timeout.
+  SSL_CTX_set_cert_cb(
+      context->get(),
+      [](SSL*, void* clock) {
+        static_cast<env::SimClock*>(clock)->Advance(kTlsHandshakeTimeoutNs / 10);
+        return 1;
+      },
+      &clock_);
+  constexpr size_t kClients = 40;
+  std::vector<std::pair<std::unique_ptr<env::Connection>, std::unique_ptr<env::Connection>>> ends;
+  for (size_t i = 0; i < kClients; ++i) {
+    auto client = ConnectRaw();
+    ends.emplace_back(std::move(client), std::move(raw_server_));
+  }
+
+  std::vector<Opened> clients;
+  size_t served = 0;
+  TlsAcceptor acceptor(executor_,
+                       [](const std::string&, const absl::Status& why) { ADD_FAILURE() << why; });
+  const auto client_context = Client(lab_.IssueClient("alice"));
+  for (auto& [client, server] : ends) {
+    TlsConnection::Connect(std::move(client), "b", client_context, executor_, kTlsQueueTimeoutNs,
+                           [&](Opened opened) { clients.push_back(std::move(opened)); });
+  }
+  executor_.RunFor(kSecond);
+  for (auto& [client, server] : ends) {
+    acceptor.Accept(std::move(server), "", context, [&](auto) { ++served; });
+  }
+  executor_.RunFor(kTlsQueueTimeoutNs);
+  EXPECT_EQ(served, kClients);
 }
 
 TEST_F(TlsConnectionTest, CarriesWhatIsWrittenBothWaysAtOnce) {
