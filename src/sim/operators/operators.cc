@@ -93,7 +93,7 @@ void Operators::LookAfterEnded() {
     Machine& machine = cluster_.machine(i);
     if (machine.ended() == cluster::NodeEnd::kOtherCluster) machine.Retire();
     if (!machine.works() || !cluster_.Belongs(machine)) continue;
-    if (faults_.healed() && IsStranded(machine, view->metadata)) {
+    if (faults_.healed() && IsStranded(machine)) {
       world_.Note(machine.name() + " restarts with the current addresses");
       machine.Crash(false);
       TellWhereOthersAre(i);
@@ -187,12 +187,9 @@ void Operators::TellWhereOthersAre(size_t number) {
 
 // Whether the node has not joined, and no machine is at any of its join addresses. A real node
 // hears of the new addresses through gossip, which is not simulated.
-bool Operators::IsStranded(const Machine& machine, const cluster::Metadata& metadata) const {
+bool Operators::IsStranded(const Machine& machine) const {
   const std::vector<std::string>& addresses = machine.join_addresses();
-  if (addresses.empty() || machine.node().controller_replica() != nullptr ||
-      HasMemberNamed(metadata, machine.name())) {
-    return false;
-  }
+  if (addresses.empty() || machine.node().controller_replica() != nullptr) return false;
   return std::ranges::none_of(cluster_.InService(), [&](size_t other) {
     return std::ranges::count(addresses, cluster_.machine(other).address()) > 0;
   });

@@ -59,7 +59,7 @@ class Operators {
   void Remove(NodeId node, int tries);
   void Relocate(const std::vector<size_t>& numbers, const std::vector<std::string>& hosts);
   void TellWhereOthersAre(size_t number);
-  bool IsStranded(const Machine& machine, const cluster::Metadata& metadata) const;
+  bool IsStranded(const Machine& machine) const;
   void DeleteTopics(const std::string& prefix);
   void OnRemoved(size_t number);
   void EndCopy();
