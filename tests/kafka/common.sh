@@ -33,8 +33,8 @@ fail() {
 start_node() {
   local name=$1 log=$work/$1.log
   shift
-  "$cairn" server --data-dir "$work/$name" --rpc-port "${CAIRN_RPC_PORT:-0}" --bind-addr 127.0.0.1:0 --node-name "$name" \
-    --log-format json --log-file "$log" "$@" >/dev/null &
+  "$cairn" server --data-dir "$work/$name" --rpc-port "${CAIRN_RPC_PORT:-0}" --bind-addr 127.0.0.1:0 \
+    --node-name "$name" --log-format json --log-file "$log" "$@" >/dev/null &
   servers+=($!)
   until address=$(sed -n '/"msg":"serving"/ s/.*"address":"\([^"]*\)".*/\1/p' "$log" 2>/dev/null) &&
     [[ -n $address ]]; do
