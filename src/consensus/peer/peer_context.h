@@ -36,6 +36,7 @@ struct PeerContext {
   std::function<bool(const PeerIdentity& peer, const PeerIdentity& original)> is_copy;
 
   std::shared_ptr<FrameChannel::Counters> bytes = std::make_shared<FrameChannel::Counters>();
+  PeerBytes received;
   std::atomic<uint64_t> messages_sent{0};
   std::atomic<uint64_t> messages_received{0};
   std::atomic<uint64_t> messages_refused{0};
@@ -72,6 +73,7 @@ struct PeerContext {
     to.bytes_sent += bytes->bytes_sent.load(std::memory_order_relaxed);
     to.bytes_received += bytes->bytes_received.load(std::memory_order_relaxed);
     to.writes += bytes->writes.load(std::memory_order_relaxed);
+    received.AddTo(to.received_from);
   }
 
   void AddConnections(PeerCounters& to) const {

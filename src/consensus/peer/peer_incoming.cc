@@ -74,6 +74,7 @@ absl::Status PeerIncoming::OnFrame(Frame frame) {
     return OnRequest(std::move(frame));
   } else if (IsRaftMessage(frame.type) && purpose_ == PeerPurpose::kPeer) {
     const GroupId group = frame.group;
+    received_->CountMessage(frame);
     CAIRN_ASSIGN_OR_RETURN(Message message, DecodeMessage(std::move(frame)));
     context_->messages_received.fetch_add(1, std::memory_order_relaxed);
     if (std::holds_alternative<NodeHeartbeat>(message)) owner_.OnNodeHeartbeat(peer_.node);
@@ -156,6 +157,7 @@ absl::Status PeerIncoming::OnHello(const Frame& frame) {
   }
   peer_ = std::move(hello.from);
   purpose_ = hello.purpose;
+  received_ = &context_->received.From(peer_.node);
   up_ = true;
   context_->deps.loop->Cancel(handshake_timer_);
   context_->accepts.fetch_add(1, std::memory_order_relaxed);
@@ -183,7 +185,9 @@ void PeerIncoming::Refuse(PeerRejection kind, RefusalReason reason, const std::s
 }
 
 absl::Status PeerIncoming::OnRequest(Frame frame) {
+  const size_t frame_bytes = SizeOf(frame);
   CAIRN_ASSIGN_OR_RETURN(Request request, DecodeRequest(std::move(frame)));
+  received_->CountCall(request.method, frame_bytes);
   const uint64_t id = request.id;
   const size_t size = request.payload.size();
   const std::shared_ptr<Requests> requests = requests_;

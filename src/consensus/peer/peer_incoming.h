@@ -58,6 +58,7 @@ class PeerIncoming : public std::enable_shared_from_this<PeerIncoming> {
   const uint64_t id_;
   std::shared_ptr<FrameChannel> channel_;  // shared with responders
   env::Executor::TimerId handshake_timer_ = 0;
+  PeerBytes::Row* received_ = nullptr;  // set with up_
   bool up_ = false;
   bool refused_ = false;  // a refusal is on its way
   bool closed_ = false;

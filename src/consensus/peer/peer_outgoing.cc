@@ -113,6 +113,7 @@ absl::Status PeerOutgoing::OnWelcome(const Frame& frame) {
                   base::StrCat("was rejected: ", base::StdView(current.message())));
   }
   up_ = true;
+  received_ = &context_->received.From(peer.node);
   version_ = welcome.version;
   context_->deps.loop->Cancel(handshake_timer_);
   channel_->set_max_frame_bytes(kMaxFrameBytes);
@@ -133,11 +134,13 @@ absl::Status PeerOutgoing::OnRefusal(const Frame& frame) {
 }
 
 absl::Status PeerOutgoing::OnResponse(Frame frame) {
+  const size_t frame_bytes = SizeOf(frame);
   CAIRN_ASSIGN_OR_RETURN(Response response, DecodeResponse(std::move(frame)));
   if (response.id == 0 || response.id >= next_call_) {
     return absl::FailedPreconditionError("unsolicited response");
   }
   auto call = calls_.extract(response.id);
+  received_->CountCall(call.empty() ? 0 : call.mapped().method, frame_bytes);
   if (call.empty()) return absl::OkStatus();  // it timed out before
   context_->deps.loop->Cancel(call.mapped().timer);
   call.mapped().done(std::move(response.result));
@@ -178,6 +181,7 @@ void PeerOutgoing::Call(uint16_t method, std::shared_ptr<const std::string> payl
   ++next_call_;
   PendingCall& call = calls_[id];
   call.done = std::move(done);
+  call.method = method;
   call.timer = context_->deps.loop->PostAfter(timeout_ns, [weak = weak_from_this(), id] {
     const auto self = weak.lock();
     if (!self) return;

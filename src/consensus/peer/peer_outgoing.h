@@ -50,6 +50,7 @@ class PeerOutgoing : public std::enable_shared_from_this<PeerOutgoing> {
   struct PendingCall {
     PeerTransport::CallDone done;
     env::Executor::TimerId timer;
+    uint16_t method;
   };
 
   void OnDialled(absl::StatusOr<std::unique_ptr<env::Connection>> connection);
@@ -66,6 +67,7 @@ class PeerOutgoing : public std::enable_shared_from_this<PeerOutgoing> {
   std::shared_ptr<FrameChannel> channel_;  // shared with senders
   env::Executor::TimerId handshake_timer_ = 0;
   uint16_t version_ = 0;
+  PeerBytes::Row* received_ = nullptr;  // set with up_
   bool up_ = false;
   bool closed_ = false;
   // Set when the frame being handled is the reason for the end.

@@ -30,6 +30,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/types.h"
+#include "consensus/peer/peer_bytes.h"
 #include "consensus/peer/peer_codec.h"
 #include "consensus/peer/peer_link.h"
 #include "consensus/raft/raft_message.h"
@@ -93,6 +94,7 @@ struct PeerCounters {
   uint64_t disconnects = 0;  // of those
   uint64_t accepts = 0;      // incoming, with a completed handshake
   std::array<uint64_t, kPeerRejections> rejections{};
+  std::map<NodeId, ReceivedBytes> received_from;  // after the handshake
 
   uint64_t rejected(PeerRejection kind) const { return rejections[static_cast<size_t>(kind)]; }
 };
