@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "base/items.h"
 #include "base/strings.h"
+#include "broker/leader_racks.h"
 #include "broker/restore_hold.h"
 #include "broker/schema_topic.h"
 #include "broker/topic.h"
@@ -28,6 +29,7 @@ constexpr std::string_view kSubjectStrategies =
     "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy";
 
 constexpr KeptConfig kKept[] = {
+    {kLeaderRacksConfig, ConfigType::kList, std::nullopt},
     {kRestoreHoldConfig, ConfigType::kText, std::nullopt},
     {kSchemaGapsConfig, ConfigType::kList, std::nullopt},
     {kSchemaRegistryConfig, ConfigType::kBool, std::nullopt},

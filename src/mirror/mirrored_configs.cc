@@ -4,6 +4,7 @@
 
 #include "base/strings.h"
 #include "broker/batch_rules.h"
+#include "broker/leader_racks.h"
 #include "broker/record_limit.h"
 #include "broker/restore_hold.h"
 #include "broker/topic_config_table.h"
@@ -14,8 +15,8 @@ namespace {
 
 bool BelongsToCluster(std::string_view name) {
   return name == broker::kMinInsyncReplicas || name == broker::kRestoreHoldConfig ||
-         name.starts_with("remote.") || name.starts_with("local.retention.") ||
-         name.ends_with(".throttled.replicas");
+         name == broker::kLeaderRacksConfig || name.starts_with("remote.") ||
+         name.starts_with("local.retention.") || name.ends_with(".throttled.replicas");
 }
 
 }  // namespace

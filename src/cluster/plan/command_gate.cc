@@ -4,6 +4,7 @@
 
 #include "base/status_macros.h"
 #include "broker/batch_rules.h"
+#include "broker/leader_racks.h"
 #include "broker/restore_hold.h"
 #include "broker/topic_setting_table.h"
 
@@ -25,6 +26,7 @@ Feature FeatureOf(const broker::TopicSettings& settings) {
     needed = Newer(needed, feature::kSchemaRegistry);
   }
   if (broker::IsHeldForRestore(settings)) needed = Newer(needed, feature::kRestoreHolds);
+  if (broker::HasLeaderRacks(settings)) needed = Newer(needed, feature::kLeaderRacks);
   const broker::TopicSettings defaults;
   for (const broker::TopicSetting& setting : broker::kTopicSettings) {
     if (settings.*setting.value != defaults.*setting.value) {

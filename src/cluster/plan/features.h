@@ -90,6 +90,8 @@ inline constexpr Feature kClusterIdentity{8, "cluster identities"};
 inline constexpr Feature kProducerBase{8, "producer IDs that differ between clusters"};
 inline constexpr Feature kWithheldTopics{8, "assignments without the topics of a restore"};
 inline constexpr Feature kOffsetsArrival{8, "asking whether a transaction's offsets have arrived"};
+inline constexpr Feature kClientLists{8, "listing clients"};
+inline constexpr Feature kLeaderRacks{8, "preferred racks for leaders"};
 }  // namespace feature
 
 // The feature with the higher level; `a` if the levels are equal.

@@ -26,6 +26,9 @@ class LeaderChains {
 
   // Adds the changed partitions to `changed`, as `first` plus their index.
   void Run(size_t first, size_t max_moves, std::set<size_t>& changed) {
+    for (size_t i = 0; i < partitions_.size() && changed.size() < max_moves; ++i) {
+      if (MoveToPreferred(i)) changed.insert(first + i);
+    }
     while (changed.size() < max_moves) {
       // Each chain lowers the sum of squares, so this ends.
       const std::vector<Hand> chain = FindChain();
@@ -42,6 +45,27 @@ class LeaderChains {
     size_t partition;
     NodeId to;
   };
+
+  bool MayLead(const LedPartition& partition, NodeId node) const {
+    if (!leads_.contains(node)) return false;
+    if (partition.preferred == nullptr || partition.preferred->contains(node)) return true;
+    return std::ranges::none_of(partition.replicas, [&](NodeId other) {
+      return partition.preferred->contains(other) && leads_.contains(other);
+    });
+  }
+
+  // Returns whether the leader has changed.
+  bool MoveToPreferred(size_t index) {
+    const LedPartition& partition = partitions_[index];
+    const NodeId leader = partition.replicas.front();
+    if (partition.fixed || !leads_.contains(leader) || MayLead(partition, leader)) return false;
+
+    const NodeId to = *std::ranges::min_element(partition.replicas, {}, [&](NodeId node) {
+      return MayLead(partition, node) ? leads_.at(node) : INT64_MAX;
+    });
+    HandOver({index, to});
+    return true;
+  }
 
   void HandOver(const Hand& hand) {
     LedPartition& partition = partitions_[hand.partition];
@@ -85,7 +109,7 @@ class LeaderChains {
       if (led == led_by_.end()) continue;
       for (const size_t partition : led->second) {
         for (const NodeId to : partitions_[partition].replicas) {
-          if (to == heavy || reached_from.contains(to) || !leads_.contains(to) ||
+          if (to == heavy || reached_from.contains(to) || !MayLead(partitions_[partition], to) ||
               !KeepsTopicEven(partition, from, to)) {
             continue;
           }

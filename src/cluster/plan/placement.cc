@@ -7,6 +7,7 @@
 #include "base/split_mix.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/leader_racks.h"
 #include "cluster/plan/validate.h"
 
 namespace cairn::cluster {
@@ -107,6 +108,17 @@ absl::StatusOr<std::vector<std::vector<NodeId>>> Place(const Metadata& metadata,
   return placed;
 }
 
+std::shared_ptr<const std::set<NodeId>> PreferredLeadersOf(const Metadata& metadata,
+                                                           const Topic& topic) {
+  const std::vector<std::string_view> racks = broker::LeaderRacksOf(topic.settings);
+  if (racks.empty()) return nullptr;
+  std::set<NodeId> nodes;
+  for (const auto& [id, node] : metadata.nodes) {
+    if (std::ranges::count(racks, node.description.rack) > 0) nodes.insert(id);
+  }
+  return std::make_shared<const std::set<NodeId>>(std::move(nodes));
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<std::vector<NodeId>>> PlaceTopic(const Metadata& metadata,
@@ -127,11 +139,13 @@ absl::StatusOr<std::vector<std::vector<NodeId>>> PlaceMore(const Metadata& metad
 std::vector<LedPartition> LedPartitionsOf(const Metadata& metadata) {
   std::vector<LedPartition> partitions;
   for (const auto& [number, topic] : metadata.topics) {
+    const auto preferred = PreferredLeadersOf(metadata, topic);
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const PartitionInfo& partition = topic.partitions[i];
       partitions.push_back({.group = topic.group(i),
                             .replicas = partition.replicas,
-                            .fixed = partition.pinned_ms != 0});
+                            .fixed = partition.pinned_ms != 0,
+                            .preferred = preferred});
     }
   }
   return partitions;

@@ -121,6 +121,26 @@ std::vector<size_t> BalanceLeadersOf(Partitions& partitions, const std::set<Node
   return changed;
 }
 
+TEST(PlacementTest, LeadersAreSpreadOverTheirPreferredNodesWhileOneCanLead) {
+  const auto preferred = std::make_shared<const std::set<NodeId>>(std::set{NodeId(1), NodeId(2)});
+  std::vector<LedPartition> led;
+  for (int32_t i = 0; i < 6; ++i) {
+    led.push_back({GroupOf(TopicNumber(1), PartitionId(i)), Ids({3, 4, 1, 2}), false, preferred});
+  }
+  const auto leaders_among = [&led](const std::vector<NodeId>& nodes) {
+    const std::set<NodeId> usable(nodes.begin(), nodes.end());
+    BalanceLeaders(led, usable, 100);
+    EXPECT_TRUE(BalanceLeaders(led, usable, 100).empty());
+    std::map<int32_t, int> leads;
+    for (const LedPartition& partition : led) ++leads[partition.replicas.front().value()];
+    return leads;
+  };
+
+  EXPECT_EQ(leaders_among(Ids({3, 4})), (std::map<int32_t, int>{{3, 3}, {4, 3}}));
+  EXPECT_EQ(leaders_among(Ids({1, 3, 4})), (std::map<int32_t, int>{{1, 6}}));
+  EXPECT_EQ(leaders_among(Ids({1, 2, 3, 4})), (std::map<int32_t, int>{{1, 3}, {2, 3}}));
+}
+
 TEST(PlacementTest, LeadershipGoesThroughAThirdNodeWhereItMust) {
   // Node 1 leads too much and shares nothing with node 3, which leads nothing.
   Partitions partitions = {Ids({1, 2}), Ids({1, 2}), Ids({2, 3})};

@@ -59,8 +59,10 @@ void SpreadLeaders(ReconcileRound& round, const std::set<NodeId>& may_lead,
     partition.fixed = partition.fixed || !settled.contains(partition.group);
   }
   for (const size_t i : BalanceLeaders(partitions, may_lead, kMaxMoves)) {
-    round.plan.leaders.push_back(
-        {partitions[i].group, partitions[i].replicas.front(), "the leaders are spread unevenly"});
+    const char* const why = partitions[i].preferred == nullptr
+                                ? "the leaders are spread unevenly"
+                                : "the leaders are spread over the topic's leader racks";
+    round.plan.leaders.push_back({partitions[i].group, partitions[i].replicas.front(), why});
     round.Set(partitions[i].group, std::move(partitions[i].replicas));
   }
 }

@@ -14,6 +14,7 @@ constexpr std::pair<std::string_view, std::string_view> kConfigDocumentation[] =
      "Whether a Metadata request may create the topics that it names."},
     {"broker.id", "The id of this node."},
     {"broker.rack", "The rack of this node."},
+    {"cairn.leader.racks", "The racks whose replicas should lead the partitions."},
     {"cairn.restore.pending", "Set by cairn restore: groups and queues wait until it is removed."},
     {"cairn.schema.id.gaps", "For _schemas: each new label makes the schema IDs skip 100,000."},
     {"cairn.schema.registry", "For _schemas: whether cairn's schema registry writes the topic."},
