@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "port/client_activity.h"
 #include "security/principal.h"
 
 namespace cairn::http {
@@ -32,6 +33,7 @@ struct Request {
   std::string host = {};          // whom the client means to ask, as it says: the header Host
   Headers headers = {};           // names in lower case
   security::Principals principals = nullptr;  // of the certificate or the token
+  port::ClientActivity activity = {};         // of its connection
 
   // The first header of that name, in lower case; "" when there is none.
   std::string_view Header(std::string_view name) const {

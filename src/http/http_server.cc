@@ -112,6 +112,7 @@ class HttpServer::Shared {
   // A request that came another way than by a session.
   static void Carry(Shared& shared, const Request& request, RouteTable::Respond respond,
                     RouteTable::Abandon& abandon) {
+    request.activity.SetUser(request.subject);
     RouteTable::Outcome outcome = shared.routes.Dispatch(request);
     if (outcome.waiting != nullptr) {
       abandon = (*outcome.waiting)(request, std::move(respond));
@@ -161,6 +162,7 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
         unparsed_(std::move(bytes)) {}
 
   void Start() {
+    activity_.CountReceived(unparsed_.size());
     shared_->unclaimed.emplace(number_, this);
     if (shared_->unclaimed.size() > shared_->limits.unclaimed_connections) {
       shared_->unclaimed.begin()->second->GiveWay();
@@ -177,6 +179,7 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
     shared_->unclaimed.erase(number_);
     connection_.reset();  // completes what is pending with CANCELLED
     users_.Release();
+    activity_.Close();
     shared_->sessions.erase(this);
     if (auto abandon = std::exchange(abandon_, nullptr)) abandon();
   }
@@ -339,6 +342,7 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
       if (state_ != State::kAnswering) Close();
       return;
     }
+    activity_.CountReceived(bytes);
     if (state_ == State::kLingering) return Read();
     unparsed_.append(buffer_.data(), bytes);
     read_bytes_ += bytes;
@@ -372,6 +376,7 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
     request.subject = subject_;
     request.principals = principals_;
     request.address = connection_->peer_address();
+    request.activity = activity_;
     if (!shared_->ShowsPassword(request)) return then(std::move(request));
     state_ = State::kAnswering;  // the request's timer goes on: it bounds the wait
     shared_->log_in(std::move(request), [weak = weak_from_this(), shared = shared_,
@@ -384,6 +389,8 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
   }
 
   void Dispatch() {
+    activity_.CountRequest();
+    activity_.SetUserAgent(ToString(parser_->get()[beast_http::field::user_agent]));
     Identify([this](const absl::StatusOr<Request>& known) {
       if (known.ok()) return Carry(*known);
       const auto& message = parser_->get();
@@ -402,6 +409,7 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
   }
 
   void Carry(const Request& request) {
+    activity_.SetUser(request.subject);
     // Probes have no identity, and are always served.
     if (!request.subject.empty()) {
       const absl::Status admitted =
@@ -469,19 +477,22 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
     long_poll_.reset();
     download_.Restart();
     Watch(Transfer::kAnswer);
-    connection_->Write(Serialize(shared_->Complete(response), keep_alive, head_only),
-                       [self = shared_from_this(), then = std::move(then),
-                        held = response.held](const absl::Status& sent) {
-                         if (self->connection_ == nullptr) return;
-                         if (!sent.ok()) return self->Close();
-                         then();
-                       });
+    std::string bytes = Serialize(shared_->Complete(response), keep_alive, head_only);
+    activity_.CountSent(bytes.size());
+    connection_->Write(std::move(bytes), [self = shared_from_this(), then = std::move(then),
+                                          held = response.held](const absl::Status& sent) {
+      if (self->connection_ == nullptr) return;
+      if (!sent.ok()) return self->Close();
+      then();
+    });
   }
 
   const std::shared_ptr<Shared> shared_;
   std::unique_ptr<env::Connection> connection_;
   const std::string subject_;
   const security::Principals principals_;
+  const port::ClientActivity activity_ = port::ClientTable::Add(
+      shared_->users.clients, port::ClientProtocol::kHttp, connection_->peer_address());
   port::UserPlaces users_;
   std::string unparsed_;
   std::array<char, kReadBytes> buffer_;

@@ -22,6 +22,7 @@
 #include "env/executor.h"
 #include "env/network.h"
 #include "http/route_table.h"
+#include "port/client_table.h"
 #include "port/user_places.h"
 
 namespace cairn::http {
@@ -67,11 +68,16 @@ class HttpServer {
     // Whose share of the connections and bodies a request uses; nullopt: it claims no connection.
     // Empty: all clients are anonymous.
     std::function<std::optional<base::PoolUser>(const Request&)> pool_user;
+    port::ClientTable* clients = nullptr;  // null: connections are not listed
   };
 
   // `executor` is the one the connections work on; it outlives the server.
   HttpServer(env::Executor& executor, RouteTable routes, HttpLimits limits = {},
-             RefusedCallback on_refused = nullptr, LogIn log_in = nullptr, Users users = {});
+             RefusedCallback on_refused = nullptr, LogIn log_in = nullptr)
+      : HttpServer(executor, std::move(routes), limits, std::move(on_refused), std::move(log_in),
+                   Users()) {}
+  HttpServer(env::Executor& executor, RouteTable routes, HttpLimits limits,
+             RefusedCallback on_refused, LogIn log_in, Users users);
   // Stop must have been called, or no connection been served.
   ~HttpServer();
 

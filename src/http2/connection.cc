@@ -56,6 +56,7 @@ void RequestHead::Clear() {
   for (std::string* text : {&method, &path, &authority, &content_type, &timeout, &encoding}) {
     text->clear();
   }
+  user_agent.clear();
   others.clear();
   size_bytes = 0;
 }
@@ -93,7 +94,9 @@ struct Connection::Callbacks {
       head.timeout = value;
     } else if (name == "grpc-encoding") {
       head.encoding = value;
-    } else if (name != ":scheme" && name != "te" && name != "user-agent") {
+    } else if (name == "user-agent") {
+      head.user_agent = value;
+    } else if (name != ":scheme" && name != "te") {
       head.others.emplace_back(name, value);
     }
     return 0;
@@ -287,6 +290,7 @@ void Connection::OnRead(const absl::StatusOr<size_t>& read) {
   if (absl::IsUnauthenticated(read.status())) return Dismiss(read.status());
   if (!read.ok() || *read == 0) return Close();
   NoteSignOfLife(now_ns());
+  client_->activity.CountReceived(*read);
   Take({buffer_.data(), *read});
   if (socket_ == nullptr) return;
   context_.mailbox.Touch(shared_from_this());
@@ -459,6 +463,7 @@ void Connection::Flush() {
   writing_ = true;
   ++writes_;
   download_.Restart();
+  client_->activity.CountSent(output_.size_bytes());
   socket_->Write(output_.Take(), [self = shared_from_this()](const absl::Status& written) {
     self->writing_ = false;
     if (self->socket_ == nullptr) return;

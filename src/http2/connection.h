@@ -36,7 +36,10 @@ struct Client {
   std::string name;                      // "ipv4:127.0.0.1:4711"
   std::shared_ptr<const Caller> caller;  // null without TLS
 
+  port::ClientActivity activity = {};
+
   // These belong to the connection's loop.
+  bool has_sent_request = false;
   FloodGuard floods = {};
   size_t abandoned_calls = 0;  // whose streams are over, and whose services still run
 };
@@ -60,6 +63,7 @@ struct RequestHead {
   std::string content_type;
   std::string timeout;   // grpc-timeout
   std::string encoding;  // grpc-encoding
+  std::string user_agent;
   std::vector<std::pair<std::string, std::string>> others;
   size_t size_bytes = 0;  // as kMaxHeaderBytes counts
 

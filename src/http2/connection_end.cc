@@ -232,6 +232,7 @@ void Connection::Close() {
   const auto self = shared_from_this();
   context_.loop.Cancel(deadline_timer_);
   socket_->Close();
+  client_->activity.Close();
   // This may be a callback of the socket's, or of the session's.
   context_.loop.Post([socket = std::move(socket_), self] {
     while (!self->streams_.empty()) self->ForgetStream(*self->streams_.back());

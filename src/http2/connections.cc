@@ -37,10 +37,16 @@ Connections::Connections(env::Executor& loop, const env::Clock& clock,
       open_(loop, clock, kLookNs) {}
 
 Stream* Connections::Begin(Connection& connection, int32_t id, const RequestHead& head) {
-  if (head.content_type.starts_with("application/grpc") &&
-      !head.content_type.starts_with("application/grpc-web")) {
-    return new GrpcStream(grpc_, connection, id, head);
+  const bool is_grpc = head.content_type.starts_with("application/grpc") &&
+                       !head.content_type.starts_with("application/grpc-web");
+  Client& client = *connection.client();
+  if (!client.has_sent_request) {
+    client.has_sent_request = true;
+    if (!is_grpc) client.activity.SetProtocol(port::ClientProtocol::kHttp);
+    client.activity.SetUserAgent(head.user_agent);
   }
+
+  if (is_grpc) return new GrpcStream(grpc_, connection, id, head);
   return new HttpStream(loop_, application_.http, connection, id, head);
 }
 
@@ -49,8 +55,13 @@ void Connections::Serve(std::unique_ptr<env::Connection> socket,
                         std::shared_ptr<void> place) {
   if (open_.stopping()) return;
   const std::string address = socket->peer_address();
-  const auto client = std::make_shared<Client>(
-      Client{.address = address, .name = PeerName(address), .caller = std::move(caller)});
+  const auto client = std::make_shared<Client>(Client{
+      .address = address,
+      .name = PeerName(address),
+      .caller = std::move(caller),
+      .activity =
+          port::ClientTable::Add(application_.clients, port::ClientProtocol::kGrpc, address)});
+  client->activity.CountReceived(received.size());
   const auto connection =
       std::make_shared<Connection>(context_, std::move(socket), client, std::move(place));
   open_.Add(connection);

@@ -17,6 +17,7 @@
 #include "http2/http_stream.h"
 #include "http2/mailbox.h"
 #include "http2/method_table.h"
+#include "port/client_table.h"
 #include "port/open_clients.h"
 
 namespace cairn::http2 {
@@ -48,6 +49,7 @@ struct Application {
   // The pool that responses hold shares of. Null: there is none.
   const base::MemoryPool* responses = nullptr;
   PoolUserOf pool_user = [](const Caller*, const std::string&) { return base::PoolUser(); };
+  port::ClientTable* clients = nullptr;  // null: connections are not listed
 };
 
 // Belongs to the loop.

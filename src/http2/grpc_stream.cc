@@ -118,6 +118,7 @@ bool GrpcStream::AdmitUser() {
 }
 
 void GrpcStream::Charge(const Traffic& traffic) const {
+  client_->activity.CountRequest();
   if (context_.throttle) context_.throttle(*this, traffic);
 }
 
@@ -125,6 +126,7 @@ bool GrpcStream::Pause(const Traffic& traffic, void (GrpcStream::*resume)()) {
   if (!context_.throttle || connection() == nullptr || answered_) return false;
   const int64_t pause_ns = context_.throttle(*this, traffic);
   if (pause_ns == 0) return false;
+  client_->activity.NotePause(pause_ns);
   context_.loop.PostAfter(pause_ns, [link = link(), resume] {
     GrpcStream* const stream = link->stream;
     if (stream != nullptr && stream->connection() != nullptr && !stream->answered_) {

@@ -78,6 +78,7 @@ class GrpcStream final : public Stream, public ServerCall, public OperationTarge
   std::shared_ptr<void> TakeMessageMemory() override { return std::move(message_memory_); }
   std::string_view method() const override { return method_->first; }
   std::string peer() const override { return client_->name; }
+  port::ClientActivity activity() const override { return client_->activity; }
   std::shared_ptr<const Caller> caller() const override {
     return caller_ != nullptr ? caller_ : client_->caller;
   }

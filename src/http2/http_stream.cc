@@ -28,6 +28,8 @@ HttpStream::HttpStream(env::Executor& loop, const HttpHandler& handler, Connecti
     expected_bytes_ = 0;
   }
   request_.address = connection.client()->address;
+  request_.activity = connection.client()->activity;
+  request_.activity.CountRequest();
   const auto& caller = connection.client()->caller;
   if (caller != nullptr && caller->has_certificate()) {
     auto subject = caller->Subject();

@@ -17,6 +17,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "env/slice.h"
+#include "port/client_activity.h"
 #include "security/principal.h"
 
 namespace cairn::http2 {
@@ -84,6 +85,8 @@ class ServerCall {
   virtual std::string peer() const = 0;
   // Null where clients need no identity.
   virtual std::shared_ptr<const Caller> caller() const = 0;
+  // Of its connection, for the list of clients.
+  virtual port::ClientActivity activity() const { return {}; }
   // The value of the client's header with this lower-case name. nullopt: there is none, or several.
   virtual std::optional<std::string_view> header(std::string_view name) const = 0;
   // How long the client waits for the call, from its start. 0: it has not said.

@@ -104,6 +104,7 @@ void Handle(const Services& services, const CallPtr& call, kafka::ApiVersionsReq
   if (const auto error = CheckExpectedNode(services, request); error != kafka::ErrorCode::kNone) {
     return call->Answer(kafka::ApiVersionsResponse{.error = Code(error)});
   }
+  call->client().activity().SetSoftware(request.software, request.software_version);
   call->broker_view() = BrokerViewFor(request.software);
   // librdkafka has sent a name since 1.4, its first release with transactions.
   call->may_be_librdkafka() = !request.software.empty() && MayBeLibrdkafka(request.software);

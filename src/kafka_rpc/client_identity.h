@@ -6,7 +6,9 @@
 #include <string_view>
 
 #include "cluster/quota/shared_pools.h"
+#include "operations/client_use.h"
 #include "operations/guard.h"
+#include "port/client_table.h"
 #include "port/user_places.h"
 #include "security/access.h"
 #include "security/tls/tls_connection.h"
@@ -25,6 +27,7 @@ struct Guards {
   std::shared_ptr<security::Logins> logins = nullptr;
   port::AdmitUser admit_user = nullptr;
   const cluster::SharedPools* pools = nullptr;  // null: clients have no shares of their own
+  port::ClientTable* clients = nullptr;         // null: connections are not listed
 };
 
 // Of one connection, which ends when its certificate counts no more. Thread-safe.
@@ -37,16 +40,24 @@ class ClientIdentity final : public operations::Guard {
 
   // The same client, which has logged in as `user`.
   ClientIdentity WithUser(std::string user, security::Principals principals = nullptr) const {
-    return ClientIdentity(guards_, {.subject = std::move(user),
-                                    .address = caller_.address,
-                                    .principals = std::move(principals)});
+    return ClientIdentity(guards_,
+                          {.subject = std::move(user),
+                           .address = caller_.address,
+                           .principals = std::move(principals)},
+                          activity_);
+  }
+  // The same client, whose permitted topics and groups are noted in `activity`.
+  ClientIdentity WithActivity(port::ClientActivity activity) const {
+    return ClientIdentity(guards_, caller_, std::move(activity));
   }
   // Whether nobody knows yet who it is, and it has to say so before it asks for anything.
   bool has_to_log_in() const { return guards_.logins != nullptr && caller_.subject.empty(); }
 
   absl::Status Check(const operations::Operation& operation,
                      const operations::Target& target) const override {
-    return Authorize(guards_.access, caller_, operation, target);
+    absl::Status permitted = Authorize(guards_.access, caller_, operation, target);
+    if (permitted.ok()) NoteUse(activity_, caller_.subject, operation, target.name);
+    return permitted;
   }
   bool May(const operations::Operation& operation, std::string_view name) const override {
     return IsPermitted(guards_.access, caller_, operation, {.name = name});
@@ -67,14 +78,16 @@ class ClientIdentity final : public operations::Guard {
   const std::string& subject() const { return caller_.subject; }
   const std::string& address() const { return caller_.address; }
   const security::Principals& principals() const { return caller_.principals; }
+  const port::ClientActivity& activity() const { return activity_; }
   const base::PoolUser& pool_user() const { return pool_user_; }
 
  private:
-  ClientIdentity(Guards guards, security::Caller caller)
-      : guards_(std::move(guards)), caller_(std::move(caller)) {}
+  ClientIdentity(Guards guards, security::Caller caller, port::ClientActivity activity)
+      : guards_(std::move(guards)), caller_(std::move(caller)), activity_(std::move(activity)) {}
 
   const Guards guards_;
   const security::Caller caller_;
+  const port::ClientActivity activity_ = {};
   const base::PoolUser pool_user_ =
       guards_.pools == nullptr ? base::PoolUser()
                                : guards_.pools->UserOf(caller_.subject, caller_.principals);

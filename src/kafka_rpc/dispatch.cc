@@ -26,6 +26,13 @@ void DecodeAndHandle(const Services& services, const CallPtr& call) {
   DropRepeats(request);
   if constexpr (kIsPassedOn<Request>) {
     if (services.gateway != nullptr) {
+      // The node that carries out the request does not know this connection.
+      if constexpr (requires { std::string_view(request.group); }) {
+        const ClientIdentity& client = call->client();
+        const bool is_used =
+            &call->operation() == &operations::kUseGroup && call->May(request.group);
+        if (is_used) NoteUse(client.activity(), client.subject(), call->operation(), request.group);
+      }
       Route route = RouteOf(services, request);
       return PassOn(services, call, std::move(route),
                     [&services, call, request = std::move(request)]() mutable {

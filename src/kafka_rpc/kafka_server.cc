@@ -66,11 +66,11 @@ port::ClientLoops::Options KafkaServer::LoopOptions() {
                             std::string_view why) { services_.observer.OnClosed(peer, why); },
           .serve =
               [this](size_t loop, port::Arrival arrival) {
-                ClientIdentity client =
+                const ClientIdentity client =
                     arrival.tls == nullptr
                         ? ClientIdentity(services_.guards, arrival.socket->peer_address())
                         : ClientIdentity(services_.guards, *arrival.tls);
-                connections_[loop]->Serve(std::move(arrival.socket), std::move(client),
+                connections_[loop]->Serve(std::move(arrival.socket), client,
                                           std::move(arrival.received), std::move(arrival.place),
                                           arrival.opened_ns);
               }};

@@ -1,7 +1,7 @@
 cairn_layer(monitoring
   SOURCES exporter.cc group_metrics.cc group_offsets.cc group_report.cc http_guard.cc http2_closings.cc kafka_log.cc log_gate.cc log_levels.cc
           log_line.cc logger.cc metrics_endpoint.cc metrics_history.cc node_events.cc node_metrics.cc own_hosts.cc
-          partition_sums.cc process_metrics.cc refusal_log.cc rpc_log.cc rpc_metrics.cc tls_refusals.cc
+          partition_sums.cc process_metrics.cc refusal_log.cc rpc_log.cc rpc_metrics.cc tls_refusals.cc zone_metrics.cc
   DEPENDS cairn::rpc cairn::kafka_rpc cairn::http cairn::otel cairn::telemetry cairn::json absl::cleanup absl::strings
           absl::synchronization absl::time)
 target_compile_definitions(cairn_monitoring PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")

@@ -21,7 +21,7 @@ constexpr std::array kAllOperations = {
     &kListTransactions, &kDescribeTransaction, &kFindTransaction, &kWriteTxnMarkers,
     &kListSchemas, &kReadSchemas, &kRegisterSchema, &kDeleteSchemas, &kConfigureSubject,
     &kAdministerSchemas, &kReplaceSchemas,
-    &kDescribeCluster, &kDescribeNodeConfigs, &kValidateNodeConfigs, &kAlterNodeConfigs,
+    &kDescribeCluster, &kListClients, &kDescribeNodeConfigs, &kValidateNodeConfigs, &kAlterNodeConfigs,
     &kGetDiagnostics, &kDescribeArchive, &kRepairArchive, &kTransferLeadership, &kMoveReplica,
     &kCancelMove, &kDrainNode, &kResumeNode, &kRemoveNode, &kDemoteNode, &kLeaseStop,
     &kUnpinPartitions, &kConfirmClock, &kAcceptLoss, &kVerifyReplica,

@@ -218,6 +218,8 @@ inline constexpr Operation kReplaceSchemas =
 // ---- the cluster ----
 
 inline constexpr Operation kDescribeCluster = Use("DescribeCluster", needs::kSeeCluster);
+// Without the permission, the list has only the caller's own connections.
+inline constexpr Operation kListClients = List("ListClients", needs::kSeeCluster);
 inline constexpr Operation kDescribeNodeConfigs =
     Use("DescribeNodeConfigs", needs::kSeeClusterConfigs);
 // A request for node configs that changes nothing.

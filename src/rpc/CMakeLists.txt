@@ -5,6 +5,7 @@ cairn_layer(rpc
           response_builder.cc rpc_span.cc services.cc topic_codec.cc cluster_settings_codec.cc
           admin/admin_service_balance.cc admin/admin_service_tenants.cc admin/admin_service_users.cc admin/delete_records.cc
           admin/describe_archive.cc admin/log_ranges.cc admin/partition_places.cc admin/restore_topic.cc
+          admin/client_rows.cc admin/list_clients.cc
           connect/connect_calls.cc connect/connect_wire.cc
           groups/describe_group.cc groups/group_codec.cc groups/groups_service.cc groups/join_stream.cc groups/reset_offsets.cc
           queues/queue_codec.cc queues/queues_service.cc queues/queue_control.cc queues/redrive.cc
@@ -12,6 +13,6 @@ cairn_layer(rpc
           transactions/transactions_service.cc
   DEPENDS cairn::operations cairn::http2 cairn::cluster cairn::groups cairn::transactions cairn::broker cairn::security cairn::api cairn::standard_services cairn::json)
 cairn_test(rpc
-  SOURCES cluster_codec_test.cc connect/connect_calls_test.cc produce_queue_test.cc)
+  SOURCES admin/client_rows_test.cc cluster_codec_test.cc connect/connect_calls_test.cc produce_queue_test.cc)
 cairn_test_with_server(admin/admin_test.cc compacted_topic_test.cc connect/connect_test.cc consume_test.cc groups/groups_test.cc produce_stream_test.cc
                        produce_test.cc read_limits_test.cc)

@@ -10,6 +10,7 @@
 #include "base/strings.h"
 #include "operations/topic_changes.h"
 #include "rpc/admin/delete_records.h"
+#include "rpc/admin/list_clients.h"
 #include "rpc/admin/log_ranges.h"
 #include "rpc/admin/restore_topic.h"
 #include "rpc/cluster_codec.h"
@@ -183,6 +184,9 @@ void AdminService::AddTo(Methods& methods) {
       &AdminService::DescribeArchive);
   add("/cairn.v1.Admin/RepairArchive", operations::kRepairArchive, &AdminService::RepairArchive);
   add("/cairn.v1.Admin/VerifyReplica", operations::kVerifyReplica, &AdminService::VerifyReplica);
+  AddUnaryFunction<v1::ListClientsRequest, v1::ListClientsResponse>(
+      methods, context_, "/cairn.v1.Admin/ListClients", operations::kListClients,
+      std::bind_front(StartListClients, std::cref(context_)));
 }
 
 void AdminService::CreateTopic(UnaryCall* call, const v1::CreateTopicRequest* request,

@@ -5,6 +5,7 @@
 #include "base/strings.h"
 #include "broker/topic.h"
 #include "operations/catalog.h"
+#include "operations/client_use.h"
 #include "security/identity_error.h"
 
 namespace cairn::rpc {
@@ -28,7 +29,8 @@ std::string AddressOf(std::string peer) {
 
 }  // namespace
 
-CallGuard::CallGuard(const Security& security, const ServerCall& call) : security_(security) {
+CallGuard::CallGuard(const Security& security, const ServerCall& call)
+    : security_(security), activity_(call.activity()) {
   const bool names = security_.tls != nullptr || security_.users != nullptr;
   if (!names && security_.access == nullptr) return;
   address_ = AddressOf(call.peer());
@@ -55,6 +57,7 @@ absl::Status CallGuard::Identified(const absl::StatusOr<security::Caller>& calle
                                   PolicyObject(operation.permission.resource, target.name),
                                   ObjectOf(operation, target).operation);
   }
+  if (caller.ok() && caller_ != nullptr) activity_.SetUser(caller->subject);
   return caller.status();
 }
 
@@ -73,7 +76,9 @@ absl::Status CallGuard::Check(const operations::Operation& operation,
   const operations::Target named = WithDefaultTopic(operation, target);
   const auto caller = Identify();
   CAIRN_RETURN_IF_ERROR(Identified(caller, operation, named));
-  return Authorize(security_.access, *caller, operation, named);
+  CAIRN_RETURN_IF_ERROR(Authorize(security_.access, *caller, operation, named));
+  NoteUse(activity_, caller->subject, operation, named.name);
+  return absl::OkStatus();
 }
 
 absl::Status CallGuard::CheckAnyRight() const {

@@ -74,6 +74,7 @@ class CallGuard {
 
   const Security& security_;
 
+  port::ClientActivity activity_;
   std::shared_ptr<const Caller> caller_;  // with TLS or passwords
   std::string address_;                   // when something is guarded
 };

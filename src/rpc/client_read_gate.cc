@@ -37,7 +37,7 @@ class ClientReadGate::Wait {
 };
 
 ClientReadGate::ClientReadGate(Dependencies dependencies, const ServerCall& call)
-    : dependencies_(dependencies) {
+    : dependencies_(dependencies), activity_(call.activity()) {
   if (const auto caller = call.caller()) {
     principals_ = caller->principals();
     // Without a subject, the call is rejected.
@@ -58,6 +58,7 @@ std::optional<size_t> ClientReadGate::Admit(size_t max_bytes) {
     if (now_ns < paused_until_ns_) return std::nullopt;
     const auto allowance = dependencies_.quotas.AllowRead(client());
     paused_until_ns_ = now_ns + allowance.pause_ns;
+    activity_.NotePause(allowance.pause_ns);
     if (allowance.pause_ns > 0) return std::nullopt;
     max_bytes = std::min(max_bytes, allowance.max_bytes);
   }

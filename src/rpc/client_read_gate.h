@@ -53,6 +53,7 @@ class ClientReadGate final : public broker::ReadGate {
   cluster::QuotaClient client() const { return {.user = user_.name, .principals = principals_}; }
 
   const Dependencies dependencies_;
+  const port::ClientActivity activity_;
   base::PoolUser user_;
   security::Principals principals_;
   int64_t deadline_ns_ = INT64_MAX;

@@ -13,6 +13,7 @@
 #include "groups/group_client.h"
 #include "operations/catalog.h"
 #include "operations/context.h"
+#include "port/client_table.h"
 #include "rpc/call_guard.h"
 #include "rpc/client_read_gate.h"
 #include "rpc/consumer_positions.h"
@@ -39,6 +40,7 @@ struct ServiceContext {
   const Security& security;
   telemetry::HeadTracer* tracer = nullptr;  // null: nothing is traced
   uint64_t crowded_bytes = 0;               // see ServicesOptions
+  const port::ClientTable* clients = nullptr;
 
   ClientReadGate GateFor(const ServerCall& call) const {
     return ClientReadGate({.quotas = node.tenants().client_quotas(),

@@ -15,6 +15,7 @@
 #include "env/clock.h"
 #include "env/executor.h"
 #include "groups/group_client.h"
+#include "port/client_table.h"
 #include "rpc/client_identities.h"
 #include "rpc/connect/connect_calls.h"
 #include "rpc/consumer_positions.h"
@@ -57,6 +58,8 @@ struct ServicesOptions {
   bool reflection = true;
   // Decides what is traced, and hears of it; nullptr: nothing is. Outlives the services.
   telemetry::HeadTracer* tracer = nullptr;
+  // The connections that ListClients shows. Outlives the services.
+  const port::ClientTable* clients = nullptr;
 };
 
 class Services {

@@ -297,6 +297,10 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
     {"rack", "NAME",
      "Rack or availability zone of this node. The replicas of a partition are spread across racks",
      SetText<&C::rack>, ShowText<&C::rack>},
+    {"rack_networks", "RACK=NETWORK,...",
+     "Address ranges of the racks, such as zone-a=10.0.1.0/24. They give the zone of a client that "
+     "names no rack, for the metrics and the list of clients",
+     SetList<&C::rack_networks>, ShowList<&C::rack_networks>},
     {"election_timeout_ms", "MS",
      "Time without contact from the leader after which followers start an election",
      SetInteger<&C::election_timeout_ms, 50, 60'000>, ShowInteger<&C::election_timeout_ms>},

@@ -12,6 +12,7 @@
 #include "monitoring/group_report.h"
 #include "monitoring/node_metrics.h"
 #include "monitoring/process_metrics.h"
+#include "monitoring/zone_metrics.h"
 
 namespace cairn::server {
 namespace {
@@ -116,6 +117,8 @@ void AddMetricSources(telemetry::Registry& registry, const MetricSources& source
                                   : std::make_shared<const cluster::ArchiveService::Archived>();
         monitoring::AddNodeMetrics(samples, *sources.node, sources.services->consumer_lags(),
                                    *archived);
+        monitoring::AddZoneMetrics(samples, sources.node->metadata()->metadata, sources.node->id(),
+                                   sources.node->peer_counters().received_from, *sources.zones);
         monitoring::AddGossipMetrics(samples, sources.node->membership());
         monitoring::AddConnectionMetrics(samples, sources.port->counters(),
                                          sources.tls_refused->value());

@@ -37,6 +37,7 @@ struct MetricSources {
   const transactions::TransactionCounters* transactions;
   const schemas::Registry* schemas;
   Port* port;
+  const port::ZoneTraffic* zones;
   telemetry::Counter* tls_refused;  // handshakes that failed
   const monitoring::Http2Closings* http2_closings;
   SecurityFiles* security;

@@ -12,6 +12,7 @@
 #include "env/host_port.h"
 #include "env/posix.h"
 #include "env/text_file.h"
+#include "port/zone_traffic.h"
 
 namespace cairn::server {
 namespace {
@@ -68,6 +69,10 @@ absl::Status ValidateSecurity(const ServerConfig& config) {
   if (!config.peer_names.empty() && config.peer_tls.certificate.empty()) {
     return absl::InvalidArgumentError(
         "--peer-names applies to certificates and requires --peer-tls-*-file");
+  }
+  if (const auto networks = port::ParseRackNetworks(config.rack_networks); !networks.ok()) {
+    return absl::InvalidArgumentError(
+        base::StrCat("--rack-networks: ", base::StdView(networks.status().message())));
   }
   if (!config.admin_password_file.empty() && !config.passwords) {
     return absl::InvalidArgumentError("--admin-password-file needs --passwords");

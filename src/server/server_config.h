@@ -53,11 +53,12 @@ struct ServerConfig {
   bool insecure = false;  // listen beyond loopback without TLS
 
   // PEM files; "" for none.
-  security::TlsFiles server_tls;        // for clients, with the authority of their certificates
-  security::TlsFiles peer_tls;          // for other nodes, with the authority of their certificates
-  std::vector<std::string> peer_names;  // of nodes' certificates; empty: any
-  bool passwords = false;               // clients may log in with a name and a password
-  std::string admin_password_file;      // "": admin is an ordinary user
+  security::TlsFiles server_tls;  // for clients, with the authority of their certificates
+  security::TlsFiles peer_tls;    // for other nodes, with the authority of their certificates
+  std::vector<std::string> rack_networks;  // RACK=NETWORK: the zones of clients
+  std::vector<std::string> peer_names;     // of nodes' certificates; empty: any
+  bool passwords = false;                  // clients may log in with a name and a password
+  std::string admin_password_file;         // "": admin is an ordinary user
   // Casbin's; both or neither.
   std::string acl_model_file;
   std::string acl_policy_file;

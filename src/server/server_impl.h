@@ -39,6 +39,7 @@
 #include "monitoring/rpc_log.h"
 #include "monitoring/rpc_metrics.h"
 #include "monitoring/tls_refusals.h"
+#include "port/client_table.h"
 #include "rpc/services.h"
 #include "server/audit.h"
 #include "server/cpu_limit.h"
@@ -120,6 +121,8 @@ class Server::Impl {
   std::unique_ptr<kafka_rpc::KafkaServer> NewKafkaServer(std::optional<env::HostPort> gateway);
   void StartHttp();
   MetricSources Sources();
+  bool IsNodeRack(std::string_view rack) const;
+  void ServeClientLists(cluster::Peers& peers);
   void StartPort(std::unique_ptr<env::Listener> listener,
                  std::unique_ptr<env::Listener> gateway_listener);
   port::ConnectionLimits LimitsOf(const ServerConfig& config) const;
@@ -165,6 +168,10 @@ class Server::Impl {
       base::SharedPool::New("connections", max_connections_);
   std::vector<std::shared_ptr<void>> listed_pools_;
   std::once_flag stopped_;
+  // The configuration has been validated.
+  port::ClientTable clients_{env::SystemClock(),
+                             port::ParseRackNetworks(config_.rack_networks).value(),
+                             std::bind_front(&Impl::IsNodeRack, this)};
 
   // In the order of dependence: later members use earlier members.
   std::unique_ptr<env::FileSystem> disk_;

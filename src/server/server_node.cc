@@ -168,6 +168,7 @@ absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> m
   dependencies.add_methods = [this](cluster::Peers& peers) {
     ServerGroups::AddMethods(peers, groups_here_);
     AddPassedKafkaCalls(peers, kafka_here_);
+    ServeClientLists(peers);
   };
   dependencies.tracer = exporter_.tracer();
   dependencies.duties = duties_;

@@ -9,6 +9,7 @@
 #include "decoding/schema_registry.h"
 #include "monitoring/http_guard.h"
 #include "port/far_connection.h"
+#include "rpc/admin/list_clients.h"
 #include "rpc/limits.h"
 #include "server/membership_options.h"
 #include "server/server_impl.h"
@@ -67,6 +68,21 @@ port::AdmitUser Server::Impl::AdmitUser() {
   };
 }
 
+bool Server::Impl::IsNodeRack(std::string_view rack) const {
+  const auto view = node_->metadata();
+  return std::ranges::any_of(view->metadata.nodes, [rack](const auto& one) {
+    return one.second.description.rack == rack;
+  });
+}
+
+void Server::Impl::ServeClientLists(cluster::Peers& peers) {
+  peers.Serve<rpc::ListClientsCall>([this](NodeId, std::string payload, auto respond) {
+    console_loop_.Post([this, request = std::move(payload), then = std::move(respond)]() mutable {
+      then(rpc::ListOwnClients(*node_, clients_, request));
+    });
+  });
+}
+
 void Server::Impl::StartServices() {
   rpc::ServicesOptions options;
   options.reader_threads = std::max(2u, cores_);
@@ -77,6 +93,7 @@ void Server::Impl::StartServices() {
   options.logins = Logins();
   options.reflection = !config_.no_reflection;
   options.tracer = exporter_.tracer();
+  options.clients = &clients_;
   services_ = std::make_unique<rpc::Services>(*node_, groups_->client(), groups_->transactions(),
                                               node_->clock(), groups_loop_, rpc_metrics_, options);
   StartHttp2(options.tls);
@@ -104,7 +121,8 @@ void Server::Impl::StartHttp2(const security::CurrentTls* tls) {
       .on_unbelieved = TlsRefused(),
       .throttle = services_->throttle(),
       .admit_user = AdmitUser(),
-      .responses = &node_->response_memory()};
+      .responses = &node_->response_memory(),
+      .clients = &clients_};
   if (config_.names_clients()) {
     application.pool_user = [this](const http2::Caller* caller, const std::string& address) {
       const std::string subject = caller == nullptr ? "" : caller->Subject().value_or("");
@@ -153,7 +171,8 @@ std::unique_ptr<kafka_rpc::KafkaServer> Server::Impl::NewKafkaServer(
                     .tls = IsTls() ? security_->tls() : nullptr,
                     .logins = Logins(),
                     .admit_user = AdmitUser(),
-                    .pools = &node_->tenants().pools()};
+                    .pools = &node_->tenants().pools(),
+                    .clients = &clients_};
   options.auto_create = !config_.no_kafka_auto_create;
   options.on_tls_refused = TlsRefused();
   options.on_http = [this](std::unique_ptr<env::Connection> socket, env::EventLoop& loop,
@@ -242,7 +261,8 @@ void Server::Impl::StartHttp() {
       logins_ == nullptr ? nullptr : logins_->ForHttp(),
       http::HttpServer::Users{.challenge = config_.passwords ? "" : "Bearer realm=\"cairn\"",
                               .admit = AdmitUser(),
-                              .pool_user = pool_user});
+                              .pool_user = pool_user,
+                              .clients = &clients_});
 }
 
 MetricSources Server::Impl::Sources() {
@@ -254,6 +274,7 @@ MetricSources Server::Impl::Sources() {
           .transactions = &groups_->transactions().counters(),
           .schemas = &schemas_->registry(),
           .port = port_.get(),
+          .zones = &clients_.zones(),
           .tls_refused = &tls_refusals_.counter(),
           .http2_closings = &http2_closings_,
           .security = security_.get(),

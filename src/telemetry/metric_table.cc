@@ -21,6 +21,7 @@ constexpr Names<1> kApi = {"api"};
 constexpr Names<2> kApiAndCode = {"api", "code"};
 constexpr Names<1> kRole = {"role"};
 constexpr Names<1> kReason = {"reason"};
+constexpr Names<4> kZoneLabels = {"kind", "from_zone", "to_zone", "path"};
 constexpr Names<1> kTransactionOutcome = {"outcome"};
 constexpr Names<1> kProtocol = {"protocol"};
 constexpr Names<2> kProtocolAndResult = {"protocol", "result"};
@@ -288,6 +289,11 @@ constexpr std::array<MetricSpec, kMetricCount> kTable = {{
      "Bytes sent to other nodes"},
     {Metric::kPeerBytesReceived, "cairn_peer_received_bytes_total", kCounter, "bytes",
      "Bytes received from other nodes"},
+    {Metric::kZoneBytes, "cairn_zone_bytes_total", kCounter, "bytes",
+     "Bytes received from other nodes and exchanged with clients. The kind is replication, copy, "
+     "forwarding, producer, consumer or control. The path is cross, local, or unknown if a zone is "
+     "other",
+     kZoneLabels},
     {Metric::kPeerConnects, "cairn_peer_connects_total", kCounter, "connection",
      "Connections opened to other nodes"},
     {Metric::kPeerDisconnects, "cairn_peer_disconnects_total", kCounter, "connection",

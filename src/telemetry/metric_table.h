@@ -105,6 +105,7 @@ enum class Metric : uint8_t {
   kPeerMessagesRefused,
   kPeerBytesSent,
   kPeerBytesReceived,
+  kZoneBytes,
   kPeerConnects,
   kPeerDisconnects,
   kPeerRejections,

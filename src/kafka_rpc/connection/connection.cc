@@ -24,10 +24,11 @@ constexpr int16_t kEndTxn = static_cast<int16_t>(kafka::ApiKey::kEndTxn);
 }  // namespace
 
 Connection::Connection(const Context& context, std::unique_ptr<env::Connection> socket,
-                       ClientIdentity client, std::shared_ptr<void> place)
+                       const ClientIdentity& client, std::shared_ptr<void> place)
     : context_(context),
       socket_(std::move(socket)),
-      client_(std::make_shared<const ClientIdentity>(std::move(client))),
+      client_(std::make_shared<const ClientIdentity>(client.WithActivity(port::ClientTable::Add(
+          context.services.guards.clients, port::ClientProtocol::kKafka, client.address())))),
       place_(std::move(place)),
       login_(context.services.guards.logins, client_->address()),
       fetch_session_(std::make_shared<FetchSession>(context.loop)) {}
@@ -36,6 +37,8 @@ void Connection::Start(std::string received, int64_t opened_ns) {
   origin = context_.services.transactions.NewOrigin(opened_ns);
   buffer_ = std::move(received);
   end_ = buffer_.size();
+  client_->activity().SetUser(client_->subject());
+  client_->activity().CountReceived(end_);
   started_ns_ = read_ns_ = now_ns();
   Advance();
 }
@@ -142,6 +145,7 @@ bool Connection::IsPaused() {
 
   if (!awaits_pause_) {
     awaits_pause_ = true;
+    client_->activity().NotePause(left_ns);
     context_.loop.PostAfter(left_ns, [weak = weak_from_this()] {
       const auto self = weak.lock();
       if (self == nullptr) return;
@@ -227,6 +231,7 @@ void Connection::BeginRequest(std::string frame) {
   if (const absl::Status read = call->ReadHeader(); !read.ok()) {
     return Refuse(base::StrCat("invalid request header: ", base::StdView(read.message())));
   }
+  client_->activity().CountRequest(call->header().client_id.value_or(""));
 
   if (call->operation().admission != operations::Admission::kAnyone) {
     if (!AdmitsRequest()) return;
@@ -311,6 +316,7 @@ void Connection::LogIn(const security::Login& login) {
 
   login_.End(by_token ? SaslLogin::Again::kAllowed : SaslLogin::Again::kNever);
   client_ = std::make_shared<const ClientIdentity>(client_->WithUser(login.user, login.principals));
+  client_->activity().SetUser(login.user);
   if (!AdmitsUser()) return;
 
   if (by_token) {
@@ -353,6 +359,7 @@ void Connection::OnRead(const absl::StatusOr<size_t>& read) {
   if (awaits_first_request_ && end_ == 0) started_ns_ = read_ns_;
   end_ += *read;
   read_bytes_ += *read;
+  client_->activity().CountReceived(*read);
   Advance();
 }
 
@@ -393,6 +400,7 @@ void Connection::WriteAnswers() {
 
   writing_ = true;
   writing_bytes_ = answer_bytes_;
+  client_->activity().CountSent(writing_bytes_);
 
   write_began_ns_ = now_ns();
   download_.Restart();
@@ -515,6 +523,7 @@ void Connection::HandOverToHttp() {
                          client_->principals());
       });
   place_.reset();
+  client_->activity().Close();
   context_.on_closed(*self);
 }
 
@@ -536,6 +545,7 @@ void Connection::Close() {
   share_.Release();
   place_.reset();
   logged_in_.reset();
+  client_->activity().Close();
   users_.Release();
   context_.on_closed(*self);
 }

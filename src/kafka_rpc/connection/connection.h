@@ -46,8 +46,8 @@ class Connection final : public CallOwner, public std::enable_shared_from_this<C
   };
 
   // `context` outlives it. `place` is kept until the connection is closed.
-  Connection(const Context& context, std::unique_ptr<env::Connection> socket, ClientIdentity client,
-             std::shared_ptr<void> place);
+  Connection(const Context& context, std::unique_ptr<env::Connection> socket,
+             const ClientIdentity& client, std::shared_ptr<void> place);
 
   // `received` was already read from the socket. The client opened it at or after `opened_ns`.
   void Start(std::string received, int64_t opened_ns);

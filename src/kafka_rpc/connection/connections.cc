@@ -16,12 +16,12 @@ Connections::Connections(env::Executor& loop, const Services& services,
                .on_http = std::move(on_http)},
       open_(loop, services.clock, kLookNs) {}
 
-void Connections::Serve(std::unique_ptr<env::Connection> socket, ClientIdentity client,
+void Connections::Serve(std::unique_ptr<env::Connection> socket, const ClientIdentity& client,
                         std::string received, std::shared_ptr<void> place, int64_t opened_ns) {
   if (open_.stopping()) return;
 
-  const auto connection = std::make_shared<Connection>(context_, std::move(socket),
-                                                       std::move(client), std::move(place));
+  const auto connection =
+      std::make_shared<Connection>(context_, std::move(socket), client, std::move(place));
   open_.Add(connection);
   connection->Start(std::move(received), opened_ns);
 }

@@ -22,8 +22,8 @@ class Connections {
               std::shared_ptr<base::MemoryPool> budget, Connection::HttpHandler on_http = nullptr);
 
   // Serves a client from which `received` was already read. `place` is released when it leaves.
-  void Serve(std::unique_ptr<env::Connection> socket, ClientIdentity client, std::string received,
-             std::shared_ptr<void> place, int64_t opened_ns);
+  void Serve(std::unique_ptr<env::Connection> socket, const ClientIdentity& client,
+             std::string received, std::shared_ptr<void> place, int64_t opened_ns);
 
   // Closes each connection when its requests are answered, or after `deadline_ms`, and then calls
   // `done`. Call it only once.

@@ -569,6 +569,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
 }  // namespace
 
 void Handle(const Services& services, const CallPtr& call, const kafka::FetchRequest& request) {
+  call->client().activity().SetRack(request.rack_id);
   const ErrorCode error = call->fetch_session().Begin(request, NamesTopicsById(*call));
   if (error == ErrorCode::kInvalidRequest) {
     return call->Refuse(base::StrCat("a Fetch of more than ", kMaxFetchPartitions, " partitions"));

@@ -110,6 +110,7 @@ class ConnectCall final : public ServerCall {
       if (allowed_ns->has_value()) SetDeadline(**allowed_ns);
     }
     const int64_t pause_ns = Charge({});
+    request_.activity.NotePause(pause_ns);
     if (pause_ns > kMaxConnectPauseNs) {
       return Finish(absl::ResourceExhaustedError(base::StrCat(
           "the client has exceeded a rate quota; try again in ", pause_ns / 1'000'000, " ms")));
@@ -186,6 +187,7 @@ class ConnectCall final : public ServerCall {
     End({.content_type = "application/json", .body = std::move(json)});
   }
   std::string_view method() const override { return method_.first; }
+  port::ClientActivity activity() const override { return request_.activity; }
   std::string peer() const override { return http2::PeerName(request_.address); }
   std::shared_ptr<const Caller> caller() const override {
     if (identities_ == nullptr) return nullptr;
