@@ -18,7 +18,8 @@ cairn_layer(apps EXCEPTIONS
        commands/sim.cc commands/top.cc commands/topic.cc commands/transaction.cc commands/user.cc commands/version.cc completion.cc kafka_acls.cc
        interactive.cc man_page.cc new_password.cc number_flag.cc opened_store.cc option_text.cc policy_check.cc profiles.cc program.cc
        commands/mirror.cc mirror/metrics_server.cc mirror/mirror_output.cc mirror/source_flags.cc
-       acl_rules.cc commands/acl_rule_commands.cc commands/quota.cc commands/queue.cc queues/queue_admin.cc token_source.cc
+       acl_rules.cc commands/acl_rule_commands.cc commands/quota.cc commands/client.cc client_list.cc
+       commands/queue.cc queues/queue_admin.cc token_source.cc
        separator_flag.cc tar_writer.cc terminal.cc top_screen.cc usage.cc why_text.cc
        backup/backup_state.cc backup/restore_target.cc state/apply_plan.cc state/cairn_state.cc
        commands/state.cc state/kafka_state.cc state/source_state.cc mirror/mirror_access.cc

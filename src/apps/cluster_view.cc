@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "apps/client_list.h"
 #include "base/strings.h"
 
 namespace cairn::apps {
@@ -394,6 +395,11 @@ ClusterView MakeView(const ClusterSample* before, const ClusterSample& now) {
     view.under_replicated += topic.under_replicated;
     view.topics.push_back(std::move(topic));
   }
+  if (now.applications.ok()) {
+    view.applications = *now.applications;
+  } else {
+    view.applications_error = std::string(base::StdView(now.applications.status().message()));
+  }
   if (now.waits.ok()) {
     view.waits = *now.waits;
   } else {
@@ -458,6 +464,8 @@ Json ToJson(const ClusterView& view) {
   json["groups"] = Json::array();
   for (const ConsumerGroupRow& group : view.groups) json["groups"].push_back(PartJson(group));
   json["groups_incomplete"] = view.groups_incomplete;
+  json["applications"] = ClientListJson(view.applications, /*by_application=*/true).at("clients");
+  if (!view.applications_error.empty()) json["applications_error"] = view.applications_error;
   return json;
 }
 

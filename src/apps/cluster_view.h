@@ -14,6 +14,7 @@
 
 #include "absl/status/statusor.h"
 #include "cairn/admin.h"
+#include "cairn/v1/admin.pb.h"
 #include "telemetry/prometheus_parser.h"
 
 namespace cairn::apps {
@@ -31,6 +32,7 @@ struct ClusterSample {
   ClusterInfo cluster;
   absl::StatusOr<std::vector<WaitInfo>> waits = std::vector<WaitInfo>();
   std::map<int32_t, NodeSample> nodes;  // by id
+  absl::StatusOr<v1::ListClientsResponse> applications = v1::ListClientsResponse();
 };
 
 // Per second. Absent before there are two samples.
@@ -82,6 +84,8 @@ struct ClusterView {
   std::vector<NodeRow> nodes;            // by id
   std::vector<TopicRow> topics;          // by name
   std::vector<ConsumerGroupRow> groups;  // by name
+  v1::ListClientsResponse applications;  // the busiest ones
+  std::string applications_error;
   std::vector<WaitInfo> waits;
   std::string waits_error;  // why the cluster's waits are unknown
   size_t partitions = 0;

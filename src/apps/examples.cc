@@ -136,6 +136,9 @@ cairn quota set --topics 'bulk-*' --stored-bytes 500GB --partitions 200
 cairn quota set --groups 'bulk-*' --group-bytes 16MB
 cairn quota remove --user bulk --produce-rate
 cairn quota list
+cairn client list --by-application
+cairn client list --topic orders --sort sent
+cairn client list --cross-zone
 cairn bench produce --partitions 6 --seconds 30
 cairn bench consume --topic orders
 cairn bench latency --mode kafka

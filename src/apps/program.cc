@@ -45,10 +45,11 @@ std::unique_ptr<CLI::App> MakeApp(Chosen& chosen) {
        {AddServerCommand,  AddProduceCommand, AddConsumeCommand, AddTopicCommand,
         AddGroupCommand,   AddQueueCommand,   AddSchemaCommand,  AddTransactionCommand,
         AddClusterCommand, AddBackupCommand,  AddRestoreCommand, AddExportCommand,
-        AddApplyCommand,   AddMirrorCommand,  AddTopCommand,     AddDebugCommand,
-        AddLogCommand,     AddCertsCommand,   AddArchiveCommand, AddAclCommand,
-        AddUserCommand,    AddQuotaCommand,   AddBenchCommand,   AddProfileCommand,
-        AddVersionCommand, AddHelpCommand,    AddDocsCommand,    AddSimCommand}) {
+        AddApplyCommand,   AddMirrorCommand,  AddTopCommand,     AddClientCommand,
+        AddDebugCommand,   AddLogCommand,     AddCertsCommand,   AddArchiveCommand,
+        AddAclCommand,     AddUserCommand,    AddQuotaCommand,   AddBenchCommand,
+        AddProfileCommand, AddVersionCommand, AddHelpCommand,    AddDocsCommand,
+        AddSimCommand}) {
     add(*app, chosen);
   }
   AddCommandAliases(*app);

@@ -45,6 +45,7 @@ void AddArchiveAdminCommands(CLI::App& archive, Chosen& chosen);
 void AddArchiveVerifyCommands(CLI::App& archive, Chosen& chosen);
 void AddAclCommand(CLI::App& app, Chosen& chosen);
 void AddSchemaCommand(CLI::App& app, Chosen& chosen);
+void AddClientCommand(CLI::App& app, Chosen& chosen);
 void AddQuotaCommand(CLI::App& app, Chosen& chosen);
 void AddUserCommand(CLI::App& app, Chosen& chosen);
 void AddBenchCommand(CLI::App& app, Chosen& chosen);

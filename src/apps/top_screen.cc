@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "apps/client_list.h"
 #include "apps/node_names.h"
 #include "apps/report.h"
 #include "base/strings.h"
@@ -298,6 +299,37 @@ std::string Waits(const ClusterView& view) {
   return base::StrCat("waits", others, ": ", first.about, ": ", first.why);
 }
 
+std::vector<std::string> ApplicationLines(const ClusterView& view, const ScreenOptions& options) {
+  if (!view.applications_error.empty()) {
+    return {"", PlainText("applications are unknown: " + view.applications_error, options.width)};
+  }
+  if (view.applications.clients().empty()) return {};
+
+  Table table({{"APPLICATION", false, 99},
+               {"USER", false, 80},
+               {"SOFTWARE", false, 40},
+               {"CONNS", true, 60},
+               {"REQ/s", true, 70},
+               {"IN/s", true, 95},
+               {"OUT/s", true, 90},
+               {"THROTTLED", true, 50}},
+              0);
+  const auto or_dash = [](const std::string& text) { return Cell{text.empty() ? "-" : text}; };
+  for (const ListedClient& one : view.applications.clients()) {
+    table.Add({{or_dash(one.client_id().empty() ? one.software() : one.client_id()),
+                or_dash(one.user()),
+                or_dash(SoftwareText(one)),
+                {WithCommas(one.connections())},
+                {HumanCount(one.requests_per_second())},
+                {HumanBytes(one.received_bytes_per_second())},
+                {HumanBytes(one.sent_bytes_per_second())},
+                or_dash(ThrottledText(one))}});
+  }
+  std::vector<std::string> lines = table.Lines(options.width, options.color);
+  lines.emplace(lines.begin());
+  return lines;
+}
+
 std::vector<std::string> HeaderLines(const ClusterView& view, const ScreenOptions& options) {
   const auto ready = std::count_if(view.nodes.begin(), view.nodes.end(),
                                    [](const NodeRow& node) { return node.well; });
@@ -362,6 +394,7 @@ Screen Draw(const ClusterView& view, const ScreenOptions& options) {
   body.emplace_back();
   for (std::string& line : TopicLines(view, options)) body.push_back(std::move(line));
   for (std::string& line : GroupLines(view, options)) body.push_back(std::move(line));
+  for (std::string& line : ApplicationLines(view, options)) body.push_back(std::move(line));
   size_t room = body.size();
   if (options.height > 0) {
     const size_t fixed = screen.lines.size() + (options.keys ? 1 : 0);

@@ -12,13 +12,14 @@ set(sources admin.cc admin_access.cc admin_archive.cc admin_balance.cc admin_clu
 cairn_layer(client EXCEPTIONS
   SOURCES ${sources}
   DEPENDS cairn::log cairn::api cairn::security)
+target_compile_definitions(cairn_client PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 target_include_directories(cairn_client PUBLIC ${PROJECT_SOURCE_DIR}/include)
 set_target_properties(cairn_client PROPERTIES CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 
 if(NOT CAIRN_CLIENT_ONLY)
   # The parts that only the tools of the program need.
   cairn_layer(client_tools EXCEPTIONS
-    SOURCES batch_reader.cc batch_writer.cc mirror_calls.cc mirror_target.cc mirror_writer.cc rpc_load.cc state_calls.cc
+    SOURCES batch_reader.cc batch_writer.cc client_list.cc mirror_calls.cc mirror_target.cc mirror_writer.cc rpc_load.cc state_calls.cc
     DEPENDS cairn::client cairn::broker)
 endif()
 

@@ -212,6 +212,7 @@ absl::StatusOr<ChannelFactory> MakeChannelFactory(const ClientOptions& options) 
   CAIRN_ASSIGN_OR_RETURN(const auto credentials, MakeCredentials(options.tls));
   CAIRN_ASSIGN_OR_RETURN(const Authorization authorization, AuthorizationOf(options));
   grpc::ChannelArguments arguments;
+  arguments.SetUserAgentPrefix("cairn/" CAIRN_VERSION);
   arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);
   arguments.SetMaxSendMessageSize(kMaxMessageBytes);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kMinReconnectMs);

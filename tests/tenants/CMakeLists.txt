@@ -8,6 +8,9 @@ cairn_script_test(tenants/names-of-certificates
 cairn_script_test(tenants/one-team-exhausts-each-pool
   COMMAND tests/lib/own_network python3 -B tests/tenants/pools_test.py $<TARGET_FILE:cairn>
   LABELS tenants TIMEOUT 900)
+cairn_script_test(tenants/the-list-of-clients
+  COMMAND tests/lib/own_network python3 -B tests/tenants/clients_test.py $<TARGET_FILE:cairn>
+  LABELS tenants TIMEOUT 600)
 cairn_script_test(tenants/aws-identity-and-endpoint
   COMMAND tests/lib/own_network python3 -B tests/tenants/aws_test.py $<TARGET_FILE:cairn>
   LABELS tenants TIMEOUT 600)

@@ -31,6 +31,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/admin.h"
+#include "client/client_list.h"
 
 namespace cairn::apps {
 namespace {
@@ -41,6 +42,7 @@ constexpr absl::Duration kMaxInterval = absl::Hours(1);
 constexpr double kMaxLiveTimeoutS = 5;
 // Nodes that are asked at the same time.
 constexpr size_t kAskedAtOnce = 16;
+constexpr uint32_t kShownApplications = 5;
 // The width of a view that is printed, not shown on a terminal.
 constexpr size_t kPaperColumns = 120;
 constexpr size_t kMinColumns = 40;
@@ -65,7 +67,17 @@ NodeSample LookAtNode(Admin& admin, int32_t node) {
   return sample;
 }
 
-absl::StatusOr<ClusterSample> Look(Admin& admin) {
+absl::StatusOr<v1::ListClientsResponse> ListBusiestApplications(const Client& connected) {
+  v1::ListClientsRequest request;
+  request.set_by_application(true);
+  request.set_limit(kShownApplications);
+  return client::ListClients(connected.impl(), request);
+}
+
+absl::StatusOr<ClusterSample> Look(const std::shared_ptr<Client>& connected) {
+  Admin admin(connected);
+  auto applications =
+      std::async(std::launch::async, ListBusiestApplications, std::cref(*connected));
   ClusterSample sample;
   CAIRN_ASSIGN_OR_RETURN(sample.cluster, admin.DescribeCluster());
   sample.waits = admin.ExplainCluster();
@@ -79,6 +91,7 @@ absl::StatusOr<ClusterSample> Look(Admin& admin) {
     }
     for (size_t i = first; i < end; ++i) sample.nodes[nodes[i].id] = asked[i - first].get();
   }
+  sample.applications = applications.get();
   sample.time_ms = std::chrono::duration_cast<std::chrono::milliseconds>(
                        std::chrono::system_clock::now().time_since_epoch())
                        .count();
@@ -89,8 +102,8 @@ absl::StatusOr<ClusterSample> Look(Admin& admin) {
 // while a node does not answer. Thread-safe.
 class Watcher {
  public:
-  Watcher(Admin admin, absl::Duration interval)
-      : admin_(std::move(admin)),
+  Watcher(std::shared_ptr<Client> client, absl::Duration interval)
+      : client_(std::move(client)),
         interval_(absl::ToChronoMilliseconds(interval)),
         descriptor_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
     CAIRN_CHECK(descriptor_ >= 0, "no descriptor for an event");
@@ -126,7 +139,7 @@ class Watcher {
   void Run() {
     auto next = std::chrono::steady_clock::now();
     for (;;) {
-      auto sample = Look(admin_);
+      auto sample = Look(client_);
       base::MutexLock lock(mutex_);
       fresh_ = std::move(sample);
       const uint64_t one = 1;
@@ -143,7 +156,7 @@ class Watcher {
     }
   }
 
-  Admin admin_;
+  const std::shared_ptr<Client> client_;
   const std::chrono::milliseconds interval_;
   const int descriptor_;
   base::Mutex mutex_;
@@ -232,7 +245,7 @@ absl::Status Live(const TopFlags& flags, absl::Duration interval, SortKey sort) 
   client_flags.timeout_s = std::min(client_flags.timeout_s, kMaxLiveTimeoutS);
   CatchInterrupts();
   CAIRN_ASSIGN_OR_RETURN(auto client, Connect(client_flags));
-  Watcher watcher(Admin(std::move(client)), interval);
+  Watcher watcher(std::move(client), interval);
   LiveView view(sort);
   CAIRN_ASSIGN_OR_RETURN(const auto terminal, Terminal::Open());
   for (;;) {
@@ -264,11 +277,10 @@ std::string ToPaper(ClusterView view, SortKey sort) {
 absl::Status Print(const TopFlags& flags, absl::Duration interval, SortKey sort, bool once) {
   CatchInterrupts();
   CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
-  Admin admin(std::move(client));
   SharedOutput output(STDOUT_FILENO);
-  CAIRN_ASSIGN_OR_RETURN(ClusterSample before, Look(admin));
+  CAIRN_ASSIGN_OR_RETURN(ClusterSample before, Look(client));
   while (!WaitInterrupted(absl::ToInt64Milliseconds(interval))) {
-    CAIRN_ASSIGN_OR_RETURN(ClusterSample now, Look(admin));
+    CAIRN_ASSIGN_OR_RETURN(ClusterSample now, Look(client));
     ClusterView view = MakeView(&before, now);
     const std::string text = flags.client.output == OutputFormat::kJson
                                  ? base::DumpJson(ToJson(view)) + "\n"
@@ -310,7 +322,7 @@ absl::Status Top(const TopFlags& flags) {
 void AddTopCommand(CLI::App& app, Chosen& chosen) {
   auto flags = std::make_shared<TopFlags>();
   CLI::App* command = app.add_subcommand(
-      "top", "Monitor the throughput and lag of nodes, topics and consumer groups");
+      "top", "Monitor the throughput and lag of nodes, topics, consumer groups and applications");
   command
       ->add_option("--interval", flags->interval,
                    "Refresh interval, over which rates are computed, such as 500ms or 2s. The "
