@@ -4,7 +4,7 @@ foreach(name index.html console.css icon.svg main.js dom.js format.js metrics.js
              record_rows.js ask.js place.js download.js manage.js views.js pager.js summary.js runbook.js dialog.js group_actions.js
              produce.js session.js tables.js topic_page.js users.js balance.js transactions.js login.js tenants.js
              diff.js schemas.js schema_actions.js sorting.js tenant_actions.js user_actions.js queue_table.js queue_actions.js
-             acl_rules.js group_page.js schema_text.js topic_tabs.js)
+             acl_rules.js clients.js group_page.js schema_text.js topic_tabs.js)
   list(APPEND page_files ${CMAKE_CURRENT_SOURCE_DIR}/page/${name})
 endforeach()
 # What the page shows beside an alert.

@@ -41,6 +41,8 @@ cairn_script_test(interop/schemas-in-the-console
   COMMAND tests/interop/run console_schemas_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium LABELS interop TIMEOUT 300)
 cairn_script_test(interop/queues-in-the-console
   COMMAND tests/interop/run console_queue_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium LABELS interop TIMEOUT 300)
+cairn_script_test(interop/clients-in-the-console
+  COMMAND tests/interop/run console_clients_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium kcat LABELS interop TIMEOUT 300)
 cairn_script_test(interop/balancing-in-the-console
   COMMAND tests/interop/run console_balance_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium LABELS interop TIMEOUT 300)
 cairn_script_test(interop/tokens-of-an-oidc-provider

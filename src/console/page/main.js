@@ -2,6 +2,7 @@
 import { ask } from "./ask.js";
 import { loadBalance, setUpBalance } from "./balance.js";
 import { makeCharts } from "./charts.js";
+import { loadClients, setUpClients, showZones } from "./clients.js";
 import { byId, chosenValue, setText } from "./dom.js";
 import { clock, plural, scaled, scaledBytes, scaledTime } from "./format.js";
 import { loadGroup, setUpGroupPage, showGroupPage } from "./group_page.js";
@@ -90,6 +91,7 @@ function show() {
   showNodes(status, metrics, (id) => untilFull.get(id));
   showMembers(status);
   showSummary(status, metrics);
+  if (currentView() === "clients") showZones(metrics.zoneRates());
 }
 
 // Hides the views that the user may not see.
@@ -296,6 +298,13 @@ async function pollTransactions() {
   return kEveryMs;
 }
 
+// ---- clients ----
+
+async function pollClients() {
+  if (currentView() === "clients") await loadClients();
+  return kEveryMs;
+}
+
 // ---- balance ----
 
 // Without a controller, the alerts say why.
@@ -343,6 +352,7 @@ async function onViewChange() {
   pollGroups();
   pollBalance();
   pollTransactions();
+  pollClients();
 }
 
 await logIn();
@@ -356,6 +366,7 @@ setUpTenants();
 setUpBalance();
 setUpSchemas();
 setUpTransactions();
+setUpClients((id) => status?.nodes?.find((node) => node.id === id)?.name ?? String(id));
 setUpViews(onViewChange);
 setUpRecords();
 setUpSummary();
@@ -373,4 +384,5 @@ await Promise.all([
   keep(pollHistory),
   keep(pollBalance),
   keep(pollTransactions),
+  keep(pollClients),
 ]);

@@ -95,7 +95,9 @@ const kGroupGauges = { members: "cairn_group_members", state: "cairn_group_state
 const kGroups = "cairn_groups";
 const kGroupStates = ["Empty", "PreparingRebalance", "CompletingRebalance", "Stable"];
 const kLeftOut = "cairn_metrics_partitions_left_out_total";
+const kZoneBytes = "cairn_zone_bytes_total";
 const kWanted = new Set([
+  kZoneBytes,
   kLeftOut,
   ...Object.values(kGroupGauges),
   kCommitted,
@@ -208,6 +210,18 @@ export class ClusterMetrics {
 
   rate(name, take) {
     return [...this.nodes.values()].reduce((total, node) => add(total, node.rate(name, take)), null);
+  }
+
+  /** The bytes a second by kind and path; null before the second reading. */
+  zoneRates() {
+    const rates = [...this.nodes.values()].flatMap((node) => {
+      const series = node.seconds > 0 ? (node.now.metrics.get(kZoneBytes) ?? []) : [];
+      return series.map(({ labels }) => {
+        const isSame = (other) => Object.keys(labels).every((name) => other[name] === labels[name]);
+        return { labels, rate: node.rate(kZoneBytes, isSame) };
+      });
+    });
+    return rates.length === 0 ? null : rates;
   }
 
   quantile(name, q, nodes = [...this.nodes.values()]) {
