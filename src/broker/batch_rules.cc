@@ -97,10 +97,9 @@ absl::Status CheckTimestamps(const BatchRules& rules, const log::BatchFacts& fac
   return absl::OkStatus();
 }
 
-// Only the Kafka protocol has a field for the positions of bad records.
 absl::Status NameRecordsWithoutKey(absl::Status error, const log::Batch& batch,
                                    const log::BatchLimits& limits) {
-  if (!batch.from_kafka || !base::HasReason(error, base::reason::kRecordWithoutKey)) return error;
+  if (!base::HasReason(error, base::reason::kRecordWithoutKey)) return error;
 
   const auto lacks_key = [](const log::RecordView& record) { return !record.key; };
   if (batch.codec == log::Codec::kNone) {
@@ -116,7 +115,7 @@ absl::Status NameRecordsWithoutKey(absl::Status error, const log::Batch& batch,
 absl::Status CheckRecordTimes(const BatchRules& rules, const log::Batch& batch,
                               const log::BatchFacts& facts, int64_t now_ms) {
   absl::Status error = CheckTimestamps(rules, facts, now_ms);
-  if (error.ok() || !batch.from_kafka) return error;
+  if (error.ok()) return error;
 
   const auto is_out_of_bounds = [&](const log::RecordView& record) {
     if (FurtherApart(now_ms, record.timestamp_ms, rules.max_after_ms)) return true;
