@@ -10,5 +10,5 @@ if(BUILD_TESTING)
   add_library(cairn_debug_check_testing OBJECT debug_check_testing.cc)
   target_sources(cairn_test_options INTERFACE $<TARGET_OBJECTS:cairn_debug_check_testing>)
 endif()
-cairn_test(base SOURCES backoff_test.cc bytes_test.cc check_test.cc crc32c_combine_test.cc crc32c_test.cc error_info_test.cc escaped_name_test.cc gather_test.cc hex_test.cc json_bytes_test.cc malloc_tuning_test.cc nearest_name_test.cc offset_spans_test.cc printable_test.cc memory_pool_test.cc quantity_test.cc response_room_test.cc shared_map_test.cc shown_url_test.cc shared_pool_test.cc text_encoding_test.cc trace_context_test.cc
+cairn_test(base SOURCES backoff_test.cc bytes_test.cc check_test.cc crc32c_combine_test.cc crc32c_test.cc error_info_test.cc escaped_name_test.cc gather_test.cc hex_test.cc json_bytes_test.cc last_records_test.cc malloc_tuning_test.cc nearest_name_test.cc offset_spans_test.cc printable_test.cc memory_pool_test.cc quantity_test.cc response_room_test.cc shared_map_test.cc shown_url_test.cc shared_pool_test.cc text_encoding_test.cc trace_context_test.cc
   json_test.cc uuid_test.cc debug_check_test.cc status_testing_test.cc DEPENDS cairn::json)

@@ -31,6 +31,7 @@ void Survey(Coordinator& coordinator, size_t max_offsets,
     GroupSummary& summary = survey->groups.emplace_back();
     summary.id = one.group.id;
     summary.state = one.state;
+    summary.protocol_type = one.group.protocol_type;
     summary.members = one.group.members.size();
     if (one.group.protocol_type != kafka::kConsumerProtocol) continue;
     for (const GroupMember& member : one.group.members) {

@@ -19,6 +19,7 @@ namespace cairn::groups {
 struct GroupSummary {
   std::string id;
   std::string state;  // as Kafka calls it
+  std::string protocol_type;
   size_t members = 0;
   std::vector<std::string> assignments;  // of the members, if they are consumers
   size_t partitions = 0;                 // whose offsets are committed

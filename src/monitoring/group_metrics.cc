@@ -226,7 +226,8 @@ void GroupMetrics::AddTo(Samples& samples) {
   std::set<rpc::TopicPartition> partitions;
   for (const GroupSummary& group : all) {
     ++counts[group.state];
-    GroupOffsets offsets = CurrentOffsets(node_, group.offsets, group.assignments);
+    GroupOffsets offsets =
+        CurrentOffsets(node_, group.protocol_type, group.offsets, group.assignments);
     if (!samples.AdmitGroup(std::max(group.partitions, offsets.size())) ||
         group.offsets.size() != group.partitions) {
       continue;

@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cluster/node/node.h"
@@ -14,12 +15,13 @@
 
 namespace cairn::monitoring {
 
-// The committed offset of each partition; nullopt: the partition is only assigned.
+// The committed offset of each partition; nullopt: it has none.
 using GroupOffsets = std::map<rpc::TopicPartition, std::optional<int64_t>>;
 
 // The existing partitions that have a committed offset or are in one of the members' `assignments`,
-// as in the RPC DescribeGroup. A recreated topic begins without offsets.
-GroupOffsets CurrentOffsets(const cluster::Node& node,
+// as in the RPC DescribeGroup. A recreated topic begins without offsets. While a group of consumers
+// has no assignment, all partitions of its topics count, so that its lag does not shrink.
+GroupOffsets CurrentOffsets(const cluster::Node& node, std::string_view protocol_type,
                             const std::vector<groups::CommittedOffset>& offsets,
                             const std::vector<std::string>& assignments);
 

@@ -54,7 +54,6 @@ GroupJson OrNull(const std::optional<T>& value) {
   return value ? GroupJson(*value) : GroupJson();
 }
 
-// `offsets`: the committed offsets alone.
 GroupJson DetailsJson(const groups::GroupDetails& details, const GroupOffsets& offsets,
                       const rpc::LogRanges& ranges) {
   const groups::GroupRecord& group = details.description.group;
@@ -229,10 +228,10 @@ void ReportGroup(groups::Coordinators& coordinators, cluster::Node& node, const 
           if (record.protocol_type != kafka::kConsumerProtocol) break;
           assignments.push_back(member.assignment);
         }
-        GroupOffsets offsets = CurrentOffsets(node, details.offsets, assignments);
+        GroupOffsets offsets =
+            CurrentOffsets(node, record.protocol_type, details.offsets, assignments);
         std::set<rpc::TopicPartition> partitions;
         for (const auto& [place, committed] : offsets) partitions.insert(place);
-        std::erase_if(offsets, [](const auto& one) { return !one.second.has_value(); });
         rpc::FetchLogRanges(node, partitions,
                             [&coordinators, details, committed = std::move(offsets),
                              respond = std::move(done)](const rpc::LogRanges& ranges) mutable {

@@ -257,8 +257,7 @@ void AdminService::DeleteRecords(UnaryCall* call, const v1::DeleteRecordsRequest
                                  v1::DeleteRecordsResponse* response) {
   call->report().SetPartition(request->topic(), 0);
   if (!call->MayUse(request->topic())) return;
-  StartDeleteRecords(context_, *request, *response, call->report().commit_options(),
-                     EndWithStatus(call));
+  StartDeleteRecords(context_, call->report(), *request, *response, EndWithStatus(call));
 }
 
 void AdminService::AllocateProducerId(UnaryCall* call, const v1::AllocateProducerIdRequest* request,

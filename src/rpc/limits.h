@@ -42,6 +42,9 @@ inline constexpr int64_t kRefusalTimeoutNs = 5'000'000'000;
 // refused.
 inline constexpr size_t kMaxQueuedReads = 65'536;
 
+// Counting the last records of a topic reads them. Without an earlier deadline, it ends after this.
+inline constexpr int64_t kMaxCountingNs = 600'000'000'000;
+
 // Certificates of clients whose check is remembered. A few hundred bytes each.
 inline constexpr size_t kMaxCheckedCertificates = 4096;
 

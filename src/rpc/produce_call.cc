@@ -6,6 +6,7 @@
 #include "rpc/append_call.h"
 #include "rpc/message_codec.h"
 #include "rpc/produce_codec.h"
+#include "rpc/produce_partition.h"
 
 namespace cairn::rpc {
 namespace {
@@ -42,7 +43,11 @@ class ProduceCall final : public CallEvents {
     if (absl::Status may = report_.Check(operations::kProduce, {request.topic()}); !may.ok()) {
       return End(std::move(may));
     }
-    auto found = context_.broker.FindPartition(topic, PartitionId(request.partition()));
+    const absl::StatusOr<PartitionId> id = PartitionOf(context_, request);
+    if (!id.ok()) return End(id.status());
+    partition_id_ = *id;
+    if (id->value() != request.partition()) report_.SetPartition(topic, id->value());
+    auto found = context_.broker.FindPartition(topic, partition_id_);
     if (!found.ok()) return End(found.status());
     partition_ = *std::move(found);
     if (absl::Status may = AuthorizeAppend(context_.node, report_, AppendOf(request)); !may.ok()) {
@@ -66,7 +71,7 @@ class ProduceCall final : public CallEvents {
                         [this](absl::StatusOr<broker::ProduceResult> result) {
                           if (!result.ok()) return End(result.status());
                           logapi::v1::ProduceResponse response;
-                          WriteProduceResponse(*result, response);
+                          WriteProduceResponse(*result, partition_id_, response);
                           call_.Answer(ToMessage(response));
                         });
   }
@@ -80,6 +85,7 @@ class ProduceCall final : public CallEvents {
   ServerCall& call_;
   CallReport report_;
   std::shared_ptr<broker::Partition> partition_;  // until it has answered
+  PartitionId partition_id_;
   absl::Status status_;
 };
 

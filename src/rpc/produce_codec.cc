@@ -1,5 +1,6 @@
 #include "rpc/produce_codec.h"
 
+#include <algorithm>
 #include <limits>
 #include <string>
 #include <utility>
@@ -44,10 +45,12 @@ void AddRecord(const logapi::v1::Record& record, int64_t now_ms, log::RecordView
                log::BatchBuilder& builder) {
   std::optional<std::string_view> key;
   if (record.has_key()) key = record.key();
+  std::optional<std::string_view> payload;
+  if (!record.tombstone()) payload = record.value();
   const int64_t timestamp_ms = TimestampOr(record, now_ms);
-  if (record.headers().empty()) return builder.Add(key, record.value(), timestamp_ms);
+  if (record.headers().empty()) return builder.Add(key, payload, timestamp_ms);
   scratch.key = key;
-  scratch.value = record.value();
+  scratch.value = payload;
   scratch.timestamp_ms = timestamp_ms;
   scratch.headers.clear();
   for (const logapi::v1::Header& header : record.headers()) {
@@ -56,6 +59,10 @@ void AddRecord(const logapi::v1::Record& record, int64_t now_ms, log::RecordView
     scratch.headers.push_back({.name = header.name(), .value = value});
   }
   builder.Add(scratch);
+}
+
+bool IsTombstoneWithValue(const logapi::v1::Record& record) {
+  return record.tombstone() && !record.value().empty();
 }
 
 log::Batch BuildBatch(const ProduceRequest& request, int64_t now_ms) {
@@ -141,6 +148,10 @@ absl::StatusOr<ProduceInput> ReadProduceRequest(ProduceRequest& request, int64_t
                            base::reason::kEmptyBatch);
   }
   if (forms > 1) return Malformed("set only one of `record`, `records` and `batch`");
+  if (IsTombstoneWithValue(request.record()) ||
+      std::ranges::any_of(request.records(), IsTombstoneWithValue)) {
+    return Malformed("a record has both `tombstone` and a `value`; remove one of them");
+  }
 
   ProduceInput input;
   if (request.has_batch()) {
@@ -155,10 +166,11 @@ absl::StatusOr<ProduceInput> ReadProduceRequest(ProduceRequest& request, int64_t
   return input;
 }
 
-void WriteProduceResponse(const broker::ProduceResult& result,
+void WriteProduceResponse(const broker::ProduceResult& result, PartitionId partition,
                           logapi::v1::ProduceResponse& response) {
   response.set_offset(result.base_offset.value());
   response.set_timestamp_ms(result.timestamp_ms);
+  response.set_partition(partition.value());
   response.set_duplicate(result.duplicate);
 }
 

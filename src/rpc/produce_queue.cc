@@ -45,6 +45,7 @@ void ProduceQueue::Add(absl::StatusOr<Request> request, Errors errors) {
   Slot& slot = slots_.emplace_back();
   slot.errors = errors;
   if (request.ok()) {
+    slot.partition_id = request->partition_id;
     slot.partition_key = request->partition_key;
     slot.bytes = request->input.batch.records.size();
     slot.request = std::make_unique<Request>(*std::move(request));

@@ -33,6 +33,7 @@ class ProduceQueue {
 
   struct Request {
     std::shared_ptr<broker::Partition> partition;
+    PartitionId partition_id = {};
     uint64_t partition_key = 0;  // equal for equal partitions; a collision only costs a repetition
     ProduceInput input;
     std::shared_ptr<void> memory = nullptr;  // released with the final answer
@@ -50,6 +51,10 @@ class ProduceQueue {
   uint64_t first_sequence() const { return first_sequence_; }
   uint64_t next_sequence() const { return first_sequence_ + slots_.size(); }
   bool empty() const { return slots_.empty(); }
+  // The partition of the first request, if there is a valid one.
+  PartitionId first_partition() const {
+    return empty() ? PartitionId() : slots_.front().partition_id;
+  }
   bool has_appends_under_way() const { return under_way_ > 0; }
   // False at a limit, during a pause, and after a failure. A request that was being read is still
   // accepted.
@@ -79,6 +84,7 @@ class ProduceQueue {
   struct Slot {
     State state = State::kWaiting;
     Errors errors = Errors::kEndStream;
+    PartitionId partition_id;
     uint64_t partition_key = 0;
     uint64_t number = 0;  // in the chain, of the last attempt
     size_t bytes = 0;

@@ -20,6 +20,7 @@
 #include "rpc/append_call.h"
 #include "rpc/limits.h"
 #include "rpc/produce_codec.h"
+#include "rpc/produce_partition.h"
 #include "rpc/produce_queue.h"
 #include "rpc/stepped_stream.h"
 #include "rpc/stream_call.h"
@@ -207,23 +208,25 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
 
     input.batch.sender = sender_;
     if (span != nullptr) {
+      span->partition = partition_id_.value();
       span->records = input.batch.record_count;
       input.batch.trace = span->span.context;
     }
     return ProduceQueue::Request{.partition = partition_,
+                                 .partition_id = partition_id_,
                                  .partition_key = partition_key_,
                                  .input = std::move(input),
                                  .memory = TakeMessageMemory()};
   }
 
-  // The partition that request_ names. It is looked up again only when the name changes, the topic
-  // was deleted, or the caller's rights may have changed.
+  // The partition that request_ names. It is looked up again only for -1, or when the name changes,
+  // the topic was deleted, or the caller's rights may have changed.
   absl::Status FindPartition(const RequestSpan* span) {
     const std::string_view topic = TopicName(request_.topic());
-    const PartitionId id(request_.partition());
     const bool stale = partition_gone_.exchange(false, std::memory_order_acquire);
     const uint64_t security_version = report_.guard().security_version();
-    if (partition_ != nullptr && !stale && topic == topic_ && id == partition_id_ &&
+    if (partition_ != nullptr && !stale && topic == topic_ &&
+        PartitionId(request_.partition()) == partition_id_ &&
         security_version == security_version_) {
       return absl::OkStatus();
     }
@@ -233,7 +236,9 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
       partition_ = nullptr;
       return may;
     }
+    partition_ = nullptr;  // The new version says nothing about the previous topic.
     security_version_ = security_version;
+    CAIRN_ASSIGN_OR_RETURN(const PartitionId id, PartitionOf(context_, request_));
     auto found = context_.broker.FindPartition(topic, id);
     if (!found.ok()) return found.status();
     partition_ = *std::move(found);
@@ -324,6 +329,7 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
   // Returns false if the first request has no response yet.
   bool FillResponse() CAIRN_REQUIRES(mutex_) {
     const uint64_t sequence = queue_.first_sequence();
+    const PartitionId partition = queue_.first_partition();
     const std::optional<ProduceQueue::Result> result = queue_.TakeResponse();
     if (!result) return false;
     if (const auto traced = spans_.extract(sequence))
@@ -331,7 +337,7 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
 
     response_.Clear();
     if (result->ok()) {
-      WriteProduceResponse(**result, response_);
+      WriteProduceResponse(**result, partition, response_);
     } else {
       api::ToErrorMessage(result->status(), *response_.mutable_error());
     }

@@ -1,5 +1,7 @@
 // Produce over loopback, with everything a client can get wrong.
 #include <limits>
+#include <set>
+#include <vector>
 
 #include "base/crc32c.h"
 #include "log/records.h"
@@ -234,6 +236,49 @@ TEST_F(ProduceTest, RefusesBytesThatAreNoMessage) {
   EXPECT_EQ(CallRaw("/log.v1.Log/Produce", half, response).error_code(), grpc::INTERNAL);
   EXPECT_EQ(CallRaw("/log.v1.Log/Consume", half, response).error_code(), grpc::INTERNAL);
   EXPECT_TRUE(ProduceValue("still here").ok());
+}
+
+TEST_F(ProduceTest, MinusOneChoosesThePartitionByTheKeys) {
+  ASSERT_TRUE(CreateTopic("prices", 5).ok());
+  ProduceRequest request;
+  request.set_topic("prices");
+  request.add_records()->set_value("no key");
+  request.add_records()->set_key("abc");  // Its Murmur2 is 479470107.
+  EXPECT_EQ(Produce(request)->partition(), 0) << "an omitted partition remains 0";
+  request.set_partition(-1);
+  EXPECT_EQ(Produce(request)->partition(), 2);
+
+  grpc::ClientContext context;
+  SetDeadline(context);
+  const auto stream = log_->ProduceStream(&context);
+  ProduceRequest other = request;
+  other.mutable_records(1)->set_key("21");  // Without the sign bit, its Murmur2 is 1173551340.
+  ASSERT_TRUE(stream->Write(request) && stream->Write(other) && stream->WritesDone());
+  std::vector<int32_t> partitions;
+  for (logapi::v1::ProduceResponse one; stream->Read(&one);) partitions.push_back(one.partition());
+  EXPECT_TRUE(stream->Finish().ok());
+  EXPECT_EQ(partitions, (std::vector<int32_t>{2, 0}));
+
+  std::vector<ProduceRequest> rejected(4, request);
+  rejected[0].add_records()->set_key("21");
+  rejected[1].set_expected_offset(4);
+  rejected[2].mutable_producer()->set_id(1);
+  rejected[3].clear_records();
+  FillBatch(MakeBatch({"a"}), *rejected[3].mutable_batch());
+  for (const ProduceRequest& one : rejected) {
+    EXPECT_TRUE(absl::IsInvalidArgument(Produce(one).status())) << one.DebugString();
+  }
+}
+
+TEST_F(ProduceTest, MinusOneSpreadsRecordsWithoutKeys) {
+  ASSERT_TRUE(CreateTopic("events", 2).ok());
+  ProduceRequest request;
+  request.set_topic("events");
+  request.set_partition(-1);
+  request.mutable_record()->set_value("v");
+  std::set<int32_t> used;
+  for (int i = 0; i < 40; ++i) used.insert(Produce(request)->partition());
+  EXPECT_EQ(used, (std::set<int32_t>{0, 1}));
 }
 
 }  // namespace

@@ -199,7 +199,11 @@ absl::Status ResponseBuilder::BuildRecords(const log::Entry& entry, std::deque<M
     logapi::v1::Record* to =
         mode_ == ConsumeMode::kRecords ? response_.add_records() : response_.mutable_record();
     size_t bytes = 0;
-    if (record_.value.has_value()) to->set_value(record_.value->data(), record_.value->size());
+    if (record_.value.has_value()) {
+      to->set_value(record_.value->data(), record_.value->size());
+    } else {
+      to->set_tombstone(true);
+    }
     bytes += to->value().size();
     if (record_.key.has_value()) to->set_key(record_.key->data(), record_.key->size());
     bytes += to->key().size();

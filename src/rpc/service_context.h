@@ -105,6 +105,12 @@ class CallReport final : public operations::Guard {
                                     pool_user());
   }
 
+  // When the caller stops waiting, on the monotonic clock; at most `limit_ns` after the start.
+  int64_t DeadlineNs(int64_t limit_ns) const {
+    const int64_t timeout_ns = call_.timeout_ns();
+    return start_ns_ + (timeout_ns > 0 && timeout_ns < limit_ns ? timeout_ns : limit_ns);
+  }
+
   // How many records were appended or read, when that is known.
   void SetRecords(uint64_t records) { records_ = records; }
 

@@ -245,7 +245,8 @@ constexpr std::array<MetricSpec, kMetricCount> kTable = {{
      "Last committed offset of the group", kGroupAndPartition},
     {Metric::kGroupLag, "cairn_group_lag_records", kGauge, "record",
      "Consumer lag: readable offsets from the committed offset to the leader's high watermark, for "
-     "each committed or assigned partition. Absent while the partition has no reachable leader",
+     "each committed or assigned partition, and all partitions of a stopped group's topics. Absent "
+     "while the partition has no reachable leader",
      kGroupAndPartition},
     {Metric::kQueueRecords, "cairn_queue_records", kGauge, "record",
      "Unfinished records of a queue: available, acquired, delayed or failed. They add up to its "

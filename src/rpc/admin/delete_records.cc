@@ -4,10 +4,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/last_offsets.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "groups/group_client.h"
+#include "rpc/admin/last_records.h"
 #include "rpc/admin/partition_places.h"
 
 namespace cairn::rpc {
@@ -41,9 +41,6 @@ absl::StatusOr<Offset> TargetOf(const DeleteRecordsRequest& request, const Found
       if (offset > end) return broker::OutOfLog(offset, start, end);
       return std::max(offset, start);
     }
-    case DeleteRecordsRequest::kLast:
-      return std::max(Offset(base::FirstOfLastOffsets(request.last(), end.value(), found.gaps)),
-                      start);
     default:
       return Offset(static_cast<uint64_t>(found.offset));
   }
@@ -51,8 +48,8 @@ absl::StatusOr<Offset> TargetOf(const DeleteRecordsRequest& request, const Found
 
 }  // namespace
 
-void StartDeleteRecords(const ServiceContext& context, const DeleteRecordsRequest& request,
-                        v1::DeleteRecordsResponse& response, const cluster::CommitOptions& commit,
+void StartDeleteRecords(const ServiceContext& context, const CallReport& report,
+                        const DeleteRecordsRequest& request, v1::DeleteRecordsResponse& response,
                         absl::AnyInvocable<void(absl::Status)> done) {
   if (absl::Status status = Check(context, request); !status.ok()) return done(std::move(status));
   const auto places = PlacesOf(context, request.topic(), request.partitions());
@@ -60,27 +57,31 @@ void StartDeleteRecords(const ServiceContext& context, const DeleteRecordsReques
   const cluster::Topic* const topic = view->metadata.FindTopic(request.topic());
   if (!places.ok()) return done(places.status());
   if (topic == nullptr) return done(context.broker.DescribeTopic(request.topic()).status());
+  auto delete_before = [&context, &request, &response, commit = report.commit_options(),
+                        places = *places, number = topic->number, done = std::move(done)](
+                           const absl::StatusOr<std::vector<FoundOffset>>& found) mutable {
+    if (!found.ok()) return done(found.status());
+    std::vector<cluster::DeleteRecords::Place> deletions;
+    for (size_t i = 0; i < places.size(); ++i) {
+      const auto before = TargetOf(request, (*found)[i]);
+      if (!before.ok()) {
+        return done(
+            {before.status().code(), base::StrCat("partition ", places[i].partition, ": ",
+                                                  base::StdView(before.status().message()))});
+      }
+      deletions.push_back({number, PartitionId(places[i].partition), *before});
+      v1::PartitionStart& row = *response.add_partitions();
+      row.set_partition(places[i].partition);
+      row.set_log_start(before->value());
+    }
+    context.node.topics().DeleteRecords(std::move(deletions), commit, std::move(done));
+  };
+  if (request.before_case() == DeleteRecordsRequest::kLast) {
+    return FindLastRecords(context, report, *places, request.last(), std::move(delete_before));
+  }
   const bool by_time = request.before_case() == DeleteRecordsRequest::kTimestampMs;
-  context.groups.FindOffsets(
-      *places, by_time ? request.timestamp_ms() : -1,
-      [&context, &request, &response, commit, places = *places, number = topic->number,
-       done = std::move(done)](const absl::StatusOr<std::vector<FoundOffset>>& found) mutable {
-        if (!found.ok()) return done(found.status());
-        std::vector<cluster::DeleteRecords::Place> deletions;
-        for (size_t i = 0; i < places.size(); ++i) {
-          const auto before = TargetOf(request, (*found)[i]);
-          if (!before.ok()) {
-            return done(
-                {before.status().code(), base::StrCat("partition ", places[i].partition, ": ",
-                                                      base::StdView(before.status().message()))});
-          }
-          deletions.push_back({number, PartitionId(places[i].partition), *before});
-          v1::PartitionStart& row = *response.add_partitions();
-          row.set_partition(places[i].partition);
-          row.set_log_start(before->value());
-        }
-        context.node.topics().DeleteRecords(std::move(deletions), commit, std::move(done));
-      });
+  context.groups.FindOffsets(*places, by_time ? request.timestamp_ms() : -1,
+                             std::move(delete_before));
 }
 
 }  // namespace cairn::rpc

@@ -9,8 +9,9 @@
 namespace cairn::rpc {
 
 // `done` runs once, on some thread; all references live until then. Errors: as admin.proto says.
-void StartDeleteRecords(const ServiceContext& context, const v1::DeleteRecordsRequest& request,
-                        v1::DeleteRecordsResponse& response, const cluster::CommitOptions& commit,
+void StartDeleteRecords(const ServiceContext& context, const CallReport& report,
+                        const v1::DeleteRecordsRequest& request,
+                        v1::DeleteRecordsResponse& response,
                         absl::AnyInvocable<void(absl::Status)> done);
 
 }  // namespace cairn::rpc

@@ -18,6 +18,7 @@
 #include "base/strings.h"
 #include "http2/grpc_wire.h"
 #include "rpc/connect/connect_wire.h"
+#include "rpc/connect/null_values.h"
 #include "rpc/limits.h"
 
 namespace cairn::rpc {
@@ -233,10 +234,16 @@ class ConnectCall final : public ServerCall {
     if (*wire_ == ConnectWire::kProto) return body;
     const ProtoMessage message = NewMessage(*descriptor_->input_type());
     const auto parsed = google::protobuf::util::JsonStringToMessage(body, message.get());
-    if (parsed.ok()) return api::StableBytes(*message);
-    return absl::InvalidArgumentError(
-        base::StrCat("the request is not a valid ", descriptor_->input_type()->name(), ": ",
-                     std::string_view(parsed.message().data(), parsed.message().size())));
+    if (!parsed.ok()) {
+      return absl::InvalidArgumentError(
+          base::StrCat("the request is not a valid ", descriptor_->input_type()->name(), ": ",
+                       std::string_view(parsed.message().data(), parsed.message().size())));
+    }
+    using logapi::v1::ProduceRequest;
+    if (auto* produce = google::protobuf::DynamicCastToGenerated<ProduceRequest>(message.get())) {
+      CAIRN_RETURN_IF_ERROR(MarkNullValues(body, *produce));
+    }
+    return api::StableBytes(*message);
   }
 
   absl::StatusOr<std::string> ReadWebMessage(std::string body) const {

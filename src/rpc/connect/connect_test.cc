@@ -110,5 +110,26 @@ TEST_F(SecureConnectTest, ACertificateSaysWhoCalls) {
   EXPECT_THAT(refused, HasSubstr("alice not permitted to produce"));
 }
 
+TEST_F(ConnectTest, OnlyAnExplicitNullOrTheFieldMakesATombstone) {
+  EXPECT_THAT(Ask(Post("Produce", "application/json",
+                       R"({records:[{"value": null}, {}, {"value":""}, {"tombstone":true},
+                           {"key":null, "value":"null", "headers":[{"name":"h","value":null}]},]})")),
+              StartsWith("HTTP/1.1 200 "));
+  logapi::v1::ConsumeRequest request;
+  request.set_max_records(10);
+  const auto read = Consume(request);
+  ASSERT_TRUE(read.ok()) << read.status();
+  std::string tombstones;
+  for (const auto& record : read->records()) tombstones += record.tombstone() ? 'y' : 'n';
+  EXPECT_EQ(tombstones, "ynnyn");
+
+  for (const char* unclear : {R"({"record":{"value":null,"tombstone":false}})",
+                              R"({"record":{"value":"aGk=","tombstone":true}})",
+                              R"({"records":[{"value":null}],"records":[{}]})"}) {
+    EXPECT_THAT(Ask(Post("Produce", "application/json", unclear)), HasSubstr("invalid_argument"))
+        << unclear;
+  }
+}
+
 }  // namespace
 }  // namespace cairn::server

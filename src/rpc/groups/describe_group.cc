@@ -2,6 +2,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "base/escaped_name.h"
@@ -113,9 +114,20 @@ class Describing : public std::enable_shared_from_this<Describing> {
 
   void TakeOffsets(const absl::StatusOr<std::vector<CommittedOffset>>& offsets) {
     if (!offsets.ok()) return done_(offsets.status());
+    // Its members shared whole topics, so their uncommitted partitions still have to be read.
+    const bool lacks_members =
+        rows_.empty() && response_.protocol_type() == kafka::kConsumerProtocol;
+    std::set<std::string> topics;
     for (const CommittedOffset& one : *offsets) {
       rows_[{one.topic, one.partition}].set_committed(static_cast<uint64_t>(one.offset));
+      if (lacks_members) topics.insert(one.topic);
     }
+    for (const std::string& topic : topics) {
+      const int32_t count = context_.node.PartitionCountOf(topic);
+      for (int32_t partition = 0; partition < count; ++partition)
+        rows_.try_emplace({topic, partition});
+    }
+
     std::vector<FindOffsetsCall::Place> places;
     places.reserve(rows_.size());
     for (const auto& [place, row] : rows_) places.push_back({place.first, place.second});

@@ -116,7 +116,7 @@ void GroupsService::ResetOffsets(UnaryCall* call, const v1::ResetOffsetsRequest*
                  {.name = request->topic(), .dry_run = request->dry_run()})) {
     return;
   }
-  StartResetOffsets(context_, call->report().pool_user(), *request, *response, EndWithStatus(call));
+  StartResetOffsets(context_, call->report(), *request, *response, EndWithStatus(call));
 }
 
 void GroupsService::DeleteGroup(UnaryCall* call, const v1::DeleteGroupRequest* request,

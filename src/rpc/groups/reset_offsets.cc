@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/escaped_name.h"
-#include "base/last_offsets.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "groups/group_errors.h"
+#include "rpc/admin/last_records.h"
 #include "rpc/admin/partition_places.h"
 #include "rpc/groups/group_codec.h"
 
@@ -36,12 +36,8 @@ int64_t TargetOf(const ResetOffsetsRequest& request, const FoundOffset& found) {
     case ResetOffsetsRequest::kOffset:
       return std::clamp(static_cast<int64_t>(std::min(request.offset(), kMax)), found.log_start,
                         found.end);
-    case ResetOffsetsRequest::kLast:
-      return std::max(static_cast<int64_t>(base::FirstOfLastOffsets(
-                          request.last(), static_cast<uint64_t>(found.end), found.gaps)),
-                      found.log_start);
     default:
-      return found.offset;  // by time; the end for `latest`
+      return found.offset;  // by time or count; the end for `latest`
   }
 }
 
@@ -62,7 +58,7 @@ void StoreOffsets(groups::GroupClient& groups, const base::PoolUser& user, const
              std::move(done));
 }
 
-void StartResetOffsets(const ServiceContext& context, const base::PoolUser& user,
+void StartResetOffsets(const ServiceContext& context, const CallReport& report,
                        const ResetOffsetsRequest& request, v1::ResetOffsetsResponse& response,
                        GroupsDone done) {
   if (request.to_case() == ResetOffsetsRequest::TO_NOT_SET) {
@@ -75,10 +71,8 @@ void StartResetOffsets(const ServiceContext& context, const base::PoolUser& user
   }
   const auto places = PlacesOf(context, request.topic(), request.partitions());
   if (!places.ok()) return done(places.status());
-  const bool by_time = request.to_case() == ResetOffsetsRequest::kTimestampMs;
-  context.groups.FindOffsets(
-      *places, by_time ? request.timestamp_ms() : -1,
-      [&context, &request, &response, user, places = *places,
+  auto commit =
+      [&context, &request, &response, user = report.pool_user(), places = *places,
        done = std::move(done)](const absl::StatusOr<std::vector<FoundOffset>>& found) mutable {
         if (!found.ok()) return done(found.status());
         for (size_t i = 0; i < places.size(); ++i) {
@@ -112,7 +106,12 @@ void StartResetOffsets(const ServiceContext& context, const base::PoolUser& user
                     .resets = true,
                     .forces = request.force() ? kafka::Tagged<bool>(true) : std::nullopt},
                    std::move(done));
-      });
+      };
+  if (request.to_case() == ResetOffsetsRequest::kLast) {
+    return FindLastRecords(context, report, *places, request.last(), std::move(commit));
+  }
+  const bool by_time = request.to_case() == ResetOffsetsRequest::kTimestampMs;
+  context.groups.FindOffsets(*places, by_time ? request.timestamp_ms() : -1, std::move(commit));
 }
 
 }  // namespace cairn::rpc

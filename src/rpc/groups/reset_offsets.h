@@ -21,7 +21,7 @@ void StoreOffsets(groups::GroupClient& groups, const base::PoolUser& user, const
                   std::vector<groups::CommittedOffset> offsets, GroupsDone done);
 
 // Errors: also NOT_FOUND for a topic or a partition; INVALID_ARGUMENT without a place.
-void StartResetOffsets(const ServiceContext& context, const base::PoolUser& user,
+void StartResetOffsets(const ServiceContext& context, const CallReport& report,
                        const v1::ResetOffsetsRequest& request, v1::ResetOffsetsResponse& response,
                        GroupsDone done);
 

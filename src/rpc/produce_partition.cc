@@ -1,0 +1,67 @@
+#include "rpc/produce_partition.h"
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "base/error_info.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "client/partitioner.h"
+#include "rpc/produce_codec.h"
+
+namespace cairn::rpc {
+namespace {
+
+constexpr int32_t kPartitionByKey = -1;
+
+absl::Status NeedsOnePartition(std::string_view why) {
+  return base::MakeError(absl::StatusCode::kInvalidArgument, why, base::reason::kMalformedBatch);
+}
+
+// Returns nullopt if no record has a key.
+absl::StatusOr<std::optional<int32_t>> PartitionOfKeys(const logapi::v1::ProduceRequest& request,
+                                                       int32_t partition_count) {
+  std::optional<int32_t> chosen;
+  if (request.record().has_key()) {
+    chosen = client::PartitionForKey(request.record().key(), partition_count);
+  }
+  for (const logapi::v1::Record& record : request.records()) {
+    if (!record.has_key()) continue;
+    const int32_t partition = client::PartitionForKey(record.key(), partition_count);
+    if (chosen && *chosen != partition) {
+      return NeedsOnePartition(
+          base::StrCat("the keys belong to the partitions ", *chosen, " and ", partition,
+                       ", but a request writes to one partition; send one request for each key"));
+    }
+    chosen = partition;
+  }
+  return chosen;
+}
+
+}  // namespace
+
+absl::StatusOr<PartitionId> PartitionOf(const ServiceContext& context,
+                                        const logapi::v1::ProduceRequest& request) {
+  if (request.partition() != kPartitionByKey) return PartitionId(request.partition());
+  if (request.has_batch() || request.has_producer() || request.has_expected_offset()) {
+    return NeedsOnePartition(
+        "partition -1 cannot be combined with `batch`, `producer` or `expected_offset`, which "
+        "apply to one partition; name that partition");
+  }
+
+  // The topic may have grown while this node was down.
+  CAIRN_RETURN_IF_ERROR(context.node.gate().CheckCaughtUp());
+  CAIRN_ASSIGN_OR_RETURN(const broker::TopicInfo topic,
+                         context.broker.DescribeTopic(TopicName(request.topic())));
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<int32_t> by_key,
+                         PartitionOfKeys(request, topic.partition_count));
+  if (by_key) return PartitionId(*by_key);
+
+  // All topics share the counter. Without the hash, two topics that are written in turn could each
+  // use only half of their partitions.
+  return PartitionId(
+      client::PartitionForKey(base::StrCat(context.streams.NewNumber()), topic.partition_count));
+}
+
+}  // namespace cairn::rpc
