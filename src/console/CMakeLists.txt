@@ -19,7 +19,7 @@ add_custom_command(
 cairn_layer(console_page COLD ${page_files_cc})
 
 cairn_layer(console JOINS monitoring
-  SOURCES console.cc groups_endpoint.cc field_path.cc json_answer.cc newest_search.cc permissions_endpoint.cc record_filter.cc record_search.cc records_endpoint.cc records_json.cc
+  SOURCES console.cc groups_endpoint.cc field_path.cc json_answer.cc newest_search.cc permissions_endpoint.cc json_escapes.cc record_filter.cc record_search.cc records_endpoint.cc records_json.cc
           records_query.cc search_endpoint.cc search_query.cc status_endpoint.cc status_json.cc topic_metrics_endpoint.cc
   DEPENDS cairn::console_page cairn::monitoring cairn::decoding PkgConfig::cairn_re2)
 cairn_test_with_server(console_test.cc groups_endpoint_test.cc record_filter_test.cc search_test.cc)

@@ -11,6 +11,7 @@
 #include "base/json_bytes.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "console/json_escapes.h"
 
 namespace cairn::console {
 namespace {
@@ -62,6 +63,7 @@ absl::StatusOr<RecordFilter> RecordFilter::Make(std::string_view text, std::stri
     options.set_log_errors(false);
     filter.pattern_ = std::make_unique<RE2>(std::string(text), options);
     if (!filter.pattern_->ok()) return absl::InvalidArgumentError(filter.pattern_->error());
+    filter.escape_letters_ = EscapeLettersFor(text);
   }
   return filter;
 }
@@ -101,13 +103,18 @@ bool RecordFilter::MayMatch(std::string_view records) const {
 }
 
 bool RecordFilter::MayHaveText(std::string_view bytes) const {
-  // Any letter of a JSON string may be written as an escape.
-  if (pattern_ == nullptr || (!field_.empty() && bytes.find('\\') != bytes.npos)) return true;
-  if (number_pattern_ == nullptr) return Has(bytes);
+  // These may be several records, in which a length can look like a backslash.
+  if (pattern_ == nullptr || HasEscape(bytes, escape_letters_)) return true;
+  if (number_pattern_ == nullptr) return HasLiterally(bytes);
   return RE2::PartialMatch(re2::StringPiece(bytes.data(), bytes.size()), *number_pattern_);
 }
 
 bool RecordFilter::Has(std::string_view bytes) const {
+  if (HasLiterally(bytes)) return true;
+  return HasEscape(bytes, escape_letters_) && HasLiterally(WithoutJsonEscapes(bytes));
+}
+
+bool RecordFilter::HasLiterally(std::string_view bytes) const {
   return RE2::PartialMatch(re2::StringPiece(bytes.data(), bytes.size()), *pattern_);
 }
 

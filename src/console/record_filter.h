@@ -24,9 +24,10 @@ inline constexpr size_t kMaxFilterBytes = 1024;
 class RecordFilter {
  public:
   // Without `field`, a record matches if its key, value or headers contain `text`, in any letter
-  // case. With `field`, its value (or else its key) must be a JSON object whose field equals
-  // `text`, or merely has the field if `text` is empty. Numbers are compared by value. Errors: as
-  // FieldPath::Parse; INVALID_ARGUMENT for text that is longer than kMaxFilterBytes or not UTF-8.
+  // case, also as JSON escapes. With `field`, its value (or else its key) must be a JSON object
+  // whose field equals `text`, or merely has the field if `text` is empty. Numbers are compared by
+  // value. Errors: as FieldPath::Parse; INVALID_ARGUMENT for text that is longer than
+  // kMaxFilterBytes or not UTF-8.
   static absl::StatusOr<RecordFilter> Make(std::string_view text, std::string_view field);
 
   RecordFilter(RecordFilter&&) noexcept;
@@ -48,11 +49,13 @@ class RecordFilter {
  private:
   RecordFilter();
   bool Has(std::string_view bytes) const;
+  bool HasLiterally(std::string_view bytes) const;
   bool FieldMatches(std::string_view json) const;
   bool MayHaveText(std::string_view bytes) const;
   bool Equals(const nlohmann::json& value) const;
 
   std::unique_ptr<re2::RE2> pattern_;  // null: there is no text
+  std::string escape_letters_;         // of the JSON escapes that may hide the text
   FieldPath field_;
   std::optional<std::string> key_;
   // Set if a field is compared with a number.

@@ -84,5 +84,19 @@ TEST(RecordFilterTest, RefusesWhatNobodyTypes) {
   EXPECT_FALSE(RecordFilter::Make("\xff", "").ok());
 }
 
+TEST(RecordFilterTest, FindsTextThatJsonHasEscaped) {
+  const std::string json =
+      R"({"a":"M\u00FCller \ud83d\ude42 \ud83d","url":"http:\/\/x\/\"y\"","b":"\\u0041"})";
+  for (const char* text :
+       {"m\xc3\x9cller", "\xf0\x9f\x99\x82", "http://x/\"y\"", "M\\u00fc", "\\u0041"}) {
+    EXPECT_TRUE(Of(text).Matches(Valued(json))) << text;
+    EXPECT_TRUE(Of(text).MayMatch("\\" + json)) << text;
+  }
+  for (const char* text : {"Muller", "\"b\":\"A", "\"b\":\"\\A"}) {
+    EXPECT_FALSE(Of(text).Matches(Valued(json))) << text;
+  }
+  EXPECT_FALSE(Of("absent").MayMatch("a length of \\\x02 and \\n"));
+}
+
 }  // namespace
 }  // namespace cairn::console

@@ -16,7 +16,6 @@ import {
   secondsUntilFull,
   summariesOf,
 } from "./page/metrics.js";
-import { partitionForKey } from "./page/produce.js";
 import { blocksOf, sectionFor, sectionsOf } from "./page/runbook.js";
 
 test("rates and quantiles are those of the time between two answers, over all nodes", () => {
@@ -128,18 +127,6 @@ test("a group that commits every 5 seconds is never reported as behind", () => {
   }
 });
 
-test("a key goes to the partition that Kafka's partitioner chooses", () => {
-  // The hashes are those of Apache Kafka's own test of its murmur2.
-  for (const [key, hash] of [
-    ["21", -973932308],
-    ["foobar", -790332482],
-    ["a-little-bit-long-string", -985981536],
-    ["abc", 479470107],
-  ]) {
-    assert.equal(partitionForKey(key, 2 ** 31), hash & 0x7fffffff, key);
-  }
-});
-
 test("an hour is put together from the readings of all nodes, and a disk that fills is foreseen", () => {
   const reading = (minute, records, free) =>
     `# AT ${minute * 60_000}\ncairn_partition_produced_records_total ${records}\ncairn_disk_free_bytes ${free}\n`;
@@ -188,11 +175,11 @@ test("JSON gets lines and keeps its digits, and what is saved stays text", () =>
   assert.equal(indented("{no JSON"), "{no JSON");
   const record = { topic: "t", partition: 1, offset: 2, timestamp_ms: 0, key: "=1+1", value: 'a,"b"' };
   assert.equal(
-    toCsv([record, { ...record, key: undefined, value: "-5" }])
+    toCsv([record, { ...record, key: undefined, value: "-5" }, { ...record, key: "k", value: null }])
       .split("\r\n")
       .slice(1)
       .join("\n"),
-    `t,1,2,1970-01-01T00:00:00.000Z,'=1+1,"a,""b""",,,\nt,1,2,1970-01-01T00:00:00.000Z,,-5,,,\n`,
+    [`'=1+1,"a,""b""",,,,`, ",-5,,,,", "k,,,,,true"].map((rest) => `t,1,2,1970-01-01T00:00:00.000Z,${rest}\n`).join(""),
   );
   assert.match(toCsv([{ ...record, value: "a;=1+1;b" }]), /,"a;=1\+1;b",/);
   assert.deepEqual(JSON.parse(toJsonLines([record])), record);

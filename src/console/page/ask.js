@@ -68,19 +68,55 @@ export const isCut = (record) =>
     ["key", "value", "name", "key_json", "value_json"].some((name) => part[`${name}_bytes`] !== undefined),
   ) || record.headers_count !== undefined;
 
-// The record with all that it holds.
-export async function wholeOf(record, signal) {
+const gone = ({ partition, offset }) => new Error(`offset ${offset} of partition ${partition} is no longer available`);
+
+/**
+ * Bytes as /records.json shows them: text if they are UTF-8, and else base64.
+ * @param {string} name
+ * @param {string | undefined} base64 undefined for null
+ */
+function asField(name, base64) {
+  if (base64 === undefined) return { [name]: null };
+  try {
+    const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
+    return { [name]: new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes) };
+  } catch {
+    return { [`${name}_base64`]: base64 };
+  }
+}
+
+/** A record of any size, without its decoded form. @param {{topic: string, partition: number, offset: number}} place */
+async function storedRecord({ topic, partition, offset }) {
+  const { record } = await call("log.v1.Log/Consume", { topic, partition, offset: String(offset) });
+  if (Number(record.offset) !== offset) throw gone({ partition, offset });
+  const headers = record.headers.map(({ name, value }) => ({ name, ...asField("value", value) }));
+  return {
+    topic,
+    partition,
+    offset,
+    timestamp_ms: Number(record.timestampMs),
+    ...(record.key !== undefined && asField("key", record.key)),
+    ...asField("value", record.value),
+    ...(headers.length > 0 && { headers }),
+  };
+}
+
+/**
+ * The record with all that it holds. One that is too large to show is an error, unless it is wanted `forFile`.
+ * @param {any} record
+ * @param {{forFile?: boolean}} [options]
+ */
+export async function wholeOf(record, { forFile = false } = {}) {
   if (!isCut(record)) return record;
   const { topic, partition, offset } = record;
-  const answer = await ask(
-    "/records.json",
-    { topic, partition, offset, limit: 1, cut: kWhole, max_bytes: kWhole },
-    signal,
-  );
+  const answer = await ask("/records.json", { topic, partition, offset, limit: 1, cut: kWhole, max_bytes: kWhole });
   const [found] = answer.records;
-  if (found === undefined || found.offset !== offset)
-    throw new Error(`offset ${offset} of partition ${partition} is no longer available`);
-  if (isCut(found))
-    throw new Error(`the record at offset ${offset} is too large for a page; \`cairn consume\` shows it in full`);
+  if (found === undefined || found.offset !== offset) throw gone(record);
+  if (isCut(found)) {
+    if (!forFile)
+      throw new Error(`the record at offset ${offset} is too large for a page; \`cairn consume\` shows it in full`);
+    // A node of release 0.7 would return a tombstone as an empty value.
+    return { ...(await storedRecord(record)), ...(found.value === null && { value: null }) };
+  }
   return { ...found, topic, partition };
 }

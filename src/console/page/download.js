@@ -15,7 +15,18 @@ const cell = (value) => {
   return /[",;\t\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 };
 
-const kColumns = ["topic", "partition", "offset", "time", "key", "value", "key_base64", "value_base64", "headers"];
+const kColumns = [
+  "topic",
+  "partition",
+  "offset",
+  "time",
+  "key",
+  "value",
+  "key_base64",
+  "value_base64",
+  "headers",
+  "tombstone",
+];
 
 // RFC 4180; the mark before it tells spreadsheets that it is UTF-8.
 export const toCsv = (records) =>
@@ -26,6 +37,7 @@ export const toCsv = (records) =>
       kColumns.map((name) => {
         if (name === "time") return new Date(record.timestamp_ms).toISOString();
         if (name === "headers") return record.headers === undefined ? "" : JSON.stringify(record.headers);
+        if (name === "tombstone") return record.value === null ? "true" : "";
         return record[`${name}_json`] ?? record[name]; // as a schema reads it
       }),
     ),
@@ -33,9 +45,23 @@ export const toCsv = (records) =>
     .map((row) => row.map(cell).join(",") + "\r\n")
     .join("");
 
+/**
+ * Saves the records in the order of their offsets, so that a copy ends with the same value for each key. Returns a
+ * description of each record that could not be read in full, and is left out.
+ * @param {any[]} records
+ * @param {string} format
+ * @returns {Promise<string[]>}
+ */
 export async function download(records, format) {
   const all = [];
-  for (const record of records) all.push(await wholeOf(record));
+  const missing = [];
+  for (const record of [...records].sort((a, b) => a.partition - b.partition || a.offset - b.offset)) {
+    try {
+      all.push(await wholeOf(record, { forFile: true }));
+    } catch (error) {
+      missing.push(`partition ${record.partition}, offset ${record.offset} (${error.message})`);
+    }
+  }
   const csv = format === "csv";
   const file = new Blob([csv ? toCsv(all) : toJsonLines(all)], { type: csv ? "text/csv" : "application/jsonl" });
   const link = document.createElement("a");
@@ -43,4 +69,5 @@ export async function download(records, format) {
   link.download = `${records[0].topic}.${csv ? "csv" : "jsonl"}`;
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+  return missing;
 }

@@ -8,6 +8,9 @@ import { confirmByName } from "./manage.js";
 const kStopFirst = "The group must have no members: stop its consumers first.";
 const kPreviewed = 12; // partitions
 
+/** From 2001 to 2096, in seconds or in a smaller unit. @param {number} number */
+const looksLikeUnixTime = (number) => [1, 1e3, 1e6, 1e9].some((unit) => number / unit >= 1e9 && number / unit < 4e9);
+
 /** @param {string} group @param {string[]} topics */
 export function resetGroup(group, topics, onDone) {
   const time = input("time", { type: "datetime-local", step: "1", required: true, "aria-label": "Time" });
@@ -37,6 +40,14 @@ export function resetGroup(group, topics, onDone) {
         [values.to]: true,
       }),
     });
+  // The node moves an offset beyond the log to its end, which would skip the backlog of a user who meant a time.
+  const plan = async (values) => {
+    const { offsets } = await reset(values, true);
+    const wanted = values.to === "offset" ? Number(values.offset) : undefined;
+    if (looksLikeUnixTime(wanted) && offsets.every((one) => Number(one.offset) < wanted))
+      throw new Error(`Offset ${values.offset} is beyond the end of the log. For a Unix time, choose "a time".`);
+    return offsets.map((one) => ({ partition: one.partition ?? 0, to: Number(one.offset ?? 0), wanted }));
+  };
   openDialog({
     title: `Reset offsets of ${group}`,
     text: kStopFirst,
@@ -60,16 +71,30 @@ export function resetGroup(group, topics, onDone) {
         { time: values.time ? `${ms(values)}ms` : "TIME", offset: values.offset || "OFFSET" }[values.to] ?? values.to
       }`,
     preview: async (values) => {
-      const { offsets } = await reset(values, true);
-      const lines = offsets.map(
-        (one) => `Partition ${one.partition ?? 0} will resume at offset ${count(Number(one.offset ?? 0))}.`,
+      const [moves, { partitions }] = await Promise.all([
+        plan(values),
+        call("cairn.v1.Groups/DescribeGroup", { group }),
+      ]);
+      const committed = new Map(
+        partitions.filter((row) => row.topic === values.topic).map((row) => [row.partition, row.committed]),
       );
+      const lines = moves.map(({ partition: number, to, wanted = to }) => {
+        const before = committed.get(number);
+        const now = before === undefined ? "It has no offset yet." : `It is at ${count(Number(before))} now.`;
+        const side = wanted > to ? "beyond its end" : "before its start";
+        const clamped = wanted === to ? "" : ` Offset ${count(wanted)} is ${side}.`;
+        return `Partition ${number} will resume at offset ${count(to)}. ${now}${clamped}`;
+      });
       return [
         ...lines.slice(0, kPreviewed),
         ...(lines.length > kPreviewed ? [`… and ${count(lines.length - kPreviewed)} more.`] : []),
       ].join("\n");
     },
-    apply: (values) => reset(values, false).then(() => `Reset the offsets of ${group}.`),
+    apply: async (values) => {
+      await plan(values);
+      await reset(values, false);
+      return `Reset the offsets of ${group}.`;
+    },
   });
 }
 

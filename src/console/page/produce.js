@@ -7,26 +7,10 @@ import { linesOf, splitPair } from "./manage.js";
 import { kTypes } from "./schema_actions.js";
 
 const kSchemasMs = 3000; // the dialog waits for the registry
+const kByKey = -1; // the partition that lets the node choose
 
 const utf8 = (text) => new TextEncoder().encode(text);
 const base64 = (text) => btoa(Array.from(utf8(text), (byte) => String.fromCharCode(byte)).join(""));
-
-/**
- * The partition that Kafka's default partitioner and `cairn produce` choose: MurmurHash2, as in client/partitioner.h.
- * @param {string | Uint8Array} key
- * @param {number} partitions
- */
-export function partitionForKey(key, partitions) {
-  const bytes = typeof key === "string" ? utf8(key) : key;
-  const mix = (number) => Math.imul(number, 0x5bd1e995);
-  const word = (at) => bytes.subarray(at, at + 4).reduce((sum, byte, i) => sum | (byte << (8 * i)), 0);
-  let hash = 0x9747b28c ^ bytes.length;
-  let at = 0;
-  for (; at + 4 <= bytes.length; at += 4) hash = mix(hash) ^ mix(mix(word(at)) ^ (mix(word(at)) >>> 24));
-  if (at < bytes.length) hash = mix(hash ^ word(at));
-  hash = mix(hash ^ (hash >>> 13));
-  return ((hash ^ (hash >>> 15)) & 0x7fffffff) % partitions;
-}
 
 /**
  * The fields that choose the schema of the key or the value.
@@ -90,15 +74,25 @@ export async function produceRecord(topic, onDone) {
       text: `The record is stored as text, because the topic's schemas cannot be read: ${error.message}`,
     }),
   );
+  const valueInput = el("textarea", { name: "value", rows: "5", spellcheck: "false" });
+  const keyInput = input("key", { placeholder: "None" });
+  const tombstone = el("input", { type: "checkbox", name: "tombstone" });
+  tombstone.addEventListener("change", () => {
+    valueInput.disabled = keyInput.required = tombstone.checked;
+  });
   openDialog({
     title: `Produce to ${topic}`,
     text,
     verb: "Produce",
     onDone,
     fields: [
-      { label: "Key", input: input("key", { placeholder: "None" }) },
+      { label: "Key", input: keyInput },
       ...schemaFields("key", topic, schemas),
-      { label: "Value", input: el("textarea", { name: "value", rows: "5", spellcheck: "false" }) },
+      {
+        label: "Value",
+        input: valueInput,
+        beside: el("label", { class: "inline" }, tombstone, "Tombstone (null), a deletion in a compacted topic"),
+      },
       ...schemaFields("value", topic, schemas),
       {
         label: "Headers",
@@ -107,11 +101,11 @@ export async function produceRecord(topic, onDone) {
       },
       { label: "Partition", input: input("partition", { type: "number", min: "0", placeholder: "By key" }) },
     ],
-    command: ({ key, value, headers, ...flags }) =>
+    command: ({ key, value, headers, tombstone: isTombstone, ...flags }) =>
       `printf '%s\\n' ${quoted(
         JSON.stringify({
           ...(key !== "" && { key }),
-          value,
+          value: isTombstone ? null : value,
           ...(headers.includes("=") && {
             headers: linesOf(headers)
               .filter((line) => line.indexOf("=") > 0)
@@ -127,23 +121,18 @@ export async function produceRecord(topic, onDone) {
       const key = values.key === "" ? undefined : await encoded("key", values);
       const record = {
         key,
-        value: await encoded("value", values),
+        // A node of release 0.7 rejects this field, whereas it would store null as an empty value.
+        ...(values.tombstone ? { tombstone: true } : { value: await encoded("value", values) }),
         headers: linesOf(values.headers)
           .map(splitPair)
           .map(([name, content]) => ({ name, value: base64(content) })),
       };
-      const { partitionCount } = (await call("cairn.v1.Admin/DescribeTopic", { name: topic })).topic;
-      const partition =
-        values.partition !== ""
-          ? Number(values.partition)
-          : key === undefined
-            ? Math.floor(Math.random() * partitionCount)
-            : partitionForKey(
-                Uint8Array.from(atob(key), (byte) => byte.charCodeAt(0)),
-                partitionCount,
-              );
-      const { offset } = await call("log.v1.Log/Produce", { topic, partition, record });
-      return `Produced to partition ${partition} at offset ${count(Number(offset ?? 0))}.`;
+      const { partition, offset } = await call("log.v1.Log/Produce", {
+        topic,
+        partition: values.partition === "" ? kByKey : Number(values.partition),
+        record,
+      });
+      return `Produced to partition ${partition ?? values.partition} at offset ${count(Number(offset ?? 0))}.`;
     },
   });
 }

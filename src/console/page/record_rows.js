@@ -8,16 +8,28 @@ const kMaxRows = 500; // while following; older ones are removed
 const kPreview = 240; // characters of a value in its row
 const kHexShown = 4096; // bytes
 
-let needle = ""; // the text that was searched for
+/** @type {RegExp | undefined} finds the text that was searched for */
+let needle;
 /** @type {(error: Error) => void} */
 let onError = () => {};
 
+/** A pattern for `text` in any letter case, with any of its characters as JSON escapes. @param {string} text */
+function patternOf(text) {
+  const literal = (characters) => characters.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+  const unitEscapes = (character) =>
+    character.replace(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  const forms = (character) => {
+    const short = character === "/" ? "\\/" : JSON.stringify(character).slice(1, -1);
+    const escapes = [character, character.toLowerCase(), character.toUpperCase()].map(unitEscapes);
+    return [...new Set([short, character, ...escapes])].map(literal).join("|");
+  };
+  return new RegExp(`(${[...text].map((character) => `(?:${forms(character)})`).join("")})`, "i");
+}
+
 // `text`, with each occurrence of the searched text marked.
 function marked(text) {
-  if (needle === "") return [text];
-  return text
-    .split(new RegExp(`(${needle.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")})`, "i"))
-    .map((part, i) => (i % 2 === 0 ? part : el("mark", {}, part)));
+  if (needle === undefined) return [text];
+  return text.split(needle).map((part, i) => (i % 2 === 0 ? part : el("mark", {}, part)));
 }
 
 const kMostColoured = 50_000; // characters
@@ -98,7 +110,7 @@ function preview({ nothing, text, raw, size }) {
   if (size === 0) return "empty";
   if (text !== undefined && !inHex()) {
     // A match that the row is too narrow for is moved to its start.
-    const match = text.toLowerCase().indexOf(needle.toLowerCase());
+    const match = needle === undefined ? -1 : text.search(needle);
     const from = match > kPreview / 4 ? match - 20 : 0;
     return `${from > 0 ? "…" : ""}${text.slice(from, from + kPreview)}${text.length > from + kPreview ? "…" : ""}`;
   }
@@ -296,7 +308,8 @@ export function prependRecords(records) {
  * @param {{needle: string, onError: (error: Error) => void}} search
  */
 export function clearRecords(search) {
-  ({ needle, onError } = search);
+  needle = search.needle === "" ? undefined : patternOf(search.needle);
+  onError = search.onError;
   made.forEach((row) => row.remove());
   made = [];
   showTable();

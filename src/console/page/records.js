@@ -13,6 +13,7 @@ import { currentView, goTo, showsRecords, viewArgument } from "./views.js";
 const kPage = 50; // records
 const kMostPerRequest = 500;
 const kMostSaved = 100_000; // records; the browser holds the file in memory
+const kMostNamed = 5; // records that a file lacks
 const kFollowEveryMs = 1_000;
 const kOffered = 20; // topics
 
@@ -323,14 +324,17 @@ async function save() {
       }
       showRunning(false);
     }
-    await download(records, inputById("download-format").value);
-    const saved = `Saved ${plural(records.length, "record")}.`;
+    const missing = await download(records, inputById("download-format").value);
+    const saved = `Saved ${plural(records.length - missing.length, "record")}.`;
     confirmAction(saved);
-    if (!rest.done)
-      showError({
-        reason: "Incomplete",
-        message: `${saved} There may be more matches; export them with "cairn consume".`,
-      });
+    const gaps = [];
+    if (missing.length > 0)
+      gaps.push(
+        `The file lacks ${plural(missing.length, "record")}: ${missing.slice(0, kMostNamed).join(", ")}` +
+          `${missing.length > kMostNamed ? ", …" : "."}`,
+      );
+    if (!rest.done) gaps.push('There may be more matches; export them with "cairn consume".');
+    if (gaps.length > 0) showError({ reason: "Incomplete", message: [saved, ...gaps].join(" ") });
   } catch (error) {
     if (!signal?.aborted) showError(error);
     if (signal !== undefined && !signal.aborted) showRunning(false);
