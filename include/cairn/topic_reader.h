@@ -23,7 +23,8 @@ namespace cairn {
 struct ReadTopicOptions {
   std::string topic = {};
   StartAt start = {};  // in each partition; not an offset
-  // Go on with what is appended, instead of ending behind what was there at the beginning.
+  // Go on with what is appended, instead of ending behind what was there at the beginning. This
+  // includes added partitions. Records of partition 768 and above arrive up to a second later.
   bool follow = false;
   // How many bytes are fetched ahead of the application, of all partitions together; at least a
   // response of each.

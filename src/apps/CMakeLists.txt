@@ -8,6 +8,7 @@ cairn_layer(apps EXCEPTIONS
           bench/floor.cc bench/kafka.cc bench/kafka_client.cc bench/process_usage.cc bench/run.cc workers.cc
           consume_group.cc interrupt.cc journal_overlay.cc log_verify.cc records/encoding_hint.cc records/output_writer.cc
           records/produce_source.cc records/annotated_json.cc records/record_json.cc records/record_printer.cc records/record_reader.cc
+          records/input_ledger.cc records/partition_starts.cc records/resume_advice.cc records/written_json.cc
           records/start_position.cc records/wanted_records.cc report.cc safe_output.cc stored_log.cc
           queues/consume_queue.cc queues/job_command.cc
   COLD balance_text.cc certificate_files.cc cluster_json.cc cluster_view.cc command.cc command_page.cc commands/acl.cc

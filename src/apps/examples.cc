@@ -22,6 +22,7 @@ cairn server --config-file /etc/cairn/cairn.yaml
 echo 'hello, world' | cairn produce greetings
 echo '{"id":17}' | cairn produce orders -k order-17 -H source=shop
 cairn produce prices --key-separator : -f prices.txt
+cairn produce copy --jsonl --keep-partitions -f export.jsonl
 cairn consume orders --from -10 -f
 cairn consume orders --from 2h --until 1h --field customer.id --find 42
 cairn consume prices -k SKU-1 -o json

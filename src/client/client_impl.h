@@ -81,7 +81,15 @@ struct LogRange {
   uint64_t log_start = 0;
   uint64_t high_watermark = 0;  // for a reader of committed records: the last stable offset
   std::string address;          // who said so
-  std::vector<OffsetGap> gaps = {};
+  uint64_t end = 0;             // the high watermark, whatever the isolation
+  bool is_valid = false;        // otherwise the node cannot serve the partition, or was not asked
+
+  // Whether a reader that begins at `start` certainly gets no record of this range.
+  bool HasNothingFrom(const StartAt& start) const {
+    if (start.kind != StartAt::Kind::kOffset) return is_valid && log_start >= high_watermark;
+    return is_valid && static_cast<uint64_t>(start.value) == high_watermark &&
+           log_start <= high_watermark;
+  }
 };
 // A leader that cannot serve the partition reports meaningless offsets. That is an error for a
 // caller that relies on them (kOffsets). A caller that only bounds a read (kReadLimit) gets them

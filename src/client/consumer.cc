@@ -3,11 +3,10 @@
 #include <string>
 #include <utility>
 
-#include "base/error_info.h"
 #include "base/status_macros.h"
-#include "base/strings.h"
 #include "cairn/admin.h"
 #include "client/partition_reader.h"
+#include "client/topic_ranges.h"
 
 namespace cairn {
 
@@ -19,13 +18,7 @@ class Consumer::Impl : public client::PartitionReader {
 absl::StatusOr<std::unique_ptr<Consumer>> Consumer::Create(std::shared_ptr<Client> client,
                                                            ConsumerOptions options) {
   CAIRN_ASSIGN_OR_RETURN(const TopicInfo topic, Admin(client).DescribeTopic(options.topic));
-  if (options.partition < 0 || options.partition >= topic.partition_count) {
-    return base::MakeError(absl::StatusCode::kNotFound,
-                           base::StrCat("topic '", options.topic, "' has partitions 0 to ",
-                                        topic.partition_count - 1, ", not ", options.partition),
-                           base::reason::kUnknownPartition,
-                           {{"partition_count", base::StrCat(topic.partition_count)}});
-  }
+  CAIRN_RETURN_IF_ERROR(client::CheckPartition(topic, options.partition));
   if (options.topic_id.empty()) options.topic_id = topic.id;
   // "From now on" is settled here, so that a connection lost before the first record skips nothing.
   // So is the end: other replicas may be behind the leader.

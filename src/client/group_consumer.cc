@@ -18,6 +18,7 @@
 #include "client/group_positions.h"
 #include "client/membership.h"
 #include "client/partition_reader.h"
+#include "client/topic_ranges.h"
 
 namespace cairn {
 namespace {
@@ -149,6 +150,8 @@ class GroupConsumer::Impl final : public client::GroupPositions {
   }
 
  private:
+  using RangesByTopic = std::map<std::string, client::TopicRanges>;
+
   // A partition that is, or was, this consumer's.
   struct Reading {
     const PartitionKey* key = nullptr;  // in readings_
@@ -204,6 +207,7 @@ class GroupConsumer::Impl final : public client::GroupPositions {
     current_ = nullptr;
     last_ = nullptr;
     std::erase_if(readings_, [&](const auto& one) { return !assigned.contains(one.first); });
+    RangesByTopic ranges;
     for (const auto& [key, place] : assigned) {
       Reading& reading = readings_[key];
       // Nodes of the last release do not say it.
@@ -215,7 +219,8 @@ class GroupConsumer::Impl final : public client::GroupPositions {
           reading.reader != nullptr && same_topic && (resumed || reading.done == place.offset);
       if (!goes_on) {
         const StartAt start = created_again ? StartAt::Earliest() : options_.start;
-        CAIRN_ASSIGN_OR_RETURN(reading, Open(key, OwnPlace(key, place), start, assigned.size()));
+        CAIRN_ASSIGN_OR_RETURN(reading,
+                               Open(key, OwnPlace(key, place), start, assigned.size(), ranges));
       }
       reading.key = &readings_.find(key)->first;
       reading.owned = true;
@@ -235,7 +240,7 @@ class GroupConsumer::Impl final : public client::GroupPositions {
   }
 
   absl::StatusOr<Reading> Open(const PartitionKey& key, const client::GroupPlace& place,
-                               StartAt start, size_t partitions) {
+                               StartAt start, size_t partitions, RangesByTopic& ranges) {
     const std::optional<uint64_t> committed = place.offset;
     ConsumerOptions options =
         client::WithShareOf(options_.prefetch_bytes, partitions,
@@ -248,9 +253,10 @@ class GroupConsumer::Impl final : public client::GroupPositions {
                              .isolation = options_.isolation});
     client::LogRange range;
     if (options.start.kind == StartAt::Kind::kLatest || options_.stop_at_end) {
-      CAIRN_ASSIGN_OR_RETURN(
-          range, client::DescribeRange(client_->impl(), key.first, key.second,
-                                       client::RangeUseFor(options.start), options.isolation));
+      client::TopicRanges& of_topic =
+          ranges.try_emplace(key.first, client_->impl(), key.first, options.isolation)
+              .first->second;
+      CAIRN_ASSIGN_OR_RETURN(range, of_topic.Of(key.second, client::RangeUseFor(options.start)));
     }
     Reading reading;
     reading.done = committed;
@@ -323,7 +329,8 @@ class GroupConsumer::Impl final : public client::GroupPositions {
 
   absl::Status Reopen(Reading& reading, const client::GroupPlace& place, StartAt start) {
     const PartitionKey* key = reading.key;
-    CAIRN_ASSIGN_OR_RETURN(reading, Open(*key, place, start, readings_.size()));
+    RangesByTopic ranges;
+    CAIRN_ASSIGN_OR_RETURN(reading, Open(*key, place, start, readings_.size(), ranges));
     reading.key = key;
     reading.owned = true;
     return absl::OkStatus();

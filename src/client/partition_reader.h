@@ -21,8 +21,8 @@ class RecordBatch;
 
 namespace cairn::client {
 
-// Of consumers that read several partitions: how many, because each takes a thread, and how many
-// records of one in a row while others have some, too.
+// How many partitions a group's member reads, because each takes a thread; and how many records of
+// one partition any reader returns in a row while others have some, too.
 inline constexpr size_t kMaxReaders = 1'024;
 inline constexpr int kTurn = 1'000;
 
@@ -44,6 +44,8 @@ class PartitionReader {
   Result Next(ConsumedRecord& record, int64_t timeout_ms);
   bool ready() const;
   uint64_t position() const { return position_; }
+  // False until a reader that did not begin at an offset has got a batch.
+  bool has_position() const { return has_position_; }
   uint64_t high_watermark() const { return high_watermark_; }
   const absl::Status& status() const { return status_; }
   void Cancel() { fetch_.Cancel(); }

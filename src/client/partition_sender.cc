@@ -8,6 +8,7 @@
 #include "base/error_info.h"
 #include "base/outcome.h"
 #include "base/strings.h"
+#include "cairn/error.h"
 #include "client/log.h"
 #include "log/v1/log.pb.h"
 
@@ -419,6 +420,14 @@ void PartitionSender::Fail(BatchPtr batch, const absl::Status& why) {
   if (context_.options.stop_at_failure && mode_ != Mode::kClosed) {
     const absl::Status behind = absl::AbortedError(
         base::StrCat("an earlier record failed: ", base::StdView(why.message())));
+    // The broker stores nothing after a gap in the sequence, even what is already under way.
+    if (OutcomeOf(failure) == Outcome::kNotStored) {
+      sent_ = 0;
+      for (const BatchPtr& later : queue_) {
+        later->may_be_stored = false;
+        later->tries = 0;
+      }
+    }
     over_.Add(std::move(batch), std::move(failure), 0);
     Close(behind, behind);
   } else {

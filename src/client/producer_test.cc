@@ -391,11 +391,12 @@ TEST(ProducerTest, StoresNothingBehindARecordThatFailed) {
   std::atomic<int> stored = 0;
   int taken = 0;
   for (int i = 0; i < 100; ++i) {
-    const absl::Status status = run.producer().Produce({.value = std::to_string(i) + value},
-                                                       [&](const absl::StatusOr<Delivery>& answer) {
-                                                         ++told;
-                                                         if (answer.ok()) ++stored;
-                                                       });
+    const absl::Status status = run.producer().Produce(
+        {.value = std::to_string(i) + value}, [&](const absl::StatusOr<Delivery>& answer) {
+          ++told;
+          if (answer.ok()) ++stored;
+          EXPECT_NE(OutcomeOf(answer.status()), Outcome::kUnknown);
+        });
     if (status.ok()) ++taken;
   }
   EXPECT_FALSE(run.producer().Flush().ok());

@@ -210,5 +210,22 @@ TEST_F(ReadersTest, AReaderThatFollowsGoesOnUntilItIsCancelled) {
   other.join();
 }
 
+TEST_F(ReadersTest, AReaderThatFollowsReadsAddedPartitions) {
+  ASSERT_TRUE(CreateTopic("orders", 1).ok());
+  auto records =
+      ReadTopic(client_, {.topic = "orders", .start = StartAt::Latest(), .follow = true});
+  ASSERT_TRUE(Admin(client_).AlterTopic("orders", {}, std::nullopt, 3).ok());
+  auto producer = Producer::Create(
+      client_, {.topic = "orders", .partitioning = Partitioning::kFixed, .partition = 2});
+  ASSERT_TRUE(producer.ok()) << producer.status();
+  ASSERT_TRUE((*producer)->Produce({.value = "new"}).ok());
+  ASSERT_TRUE((*producer)->Close().ok());
+
+  GroupRecord record;
+  ASSERT_EQ(records.Next(record, kSlowMs), Result::kRecord);
+  EXPECT_EQ(record.partition, 2);
+  EXPECT_EQ(record.value, "new");
+}
+
 }  // namespace
 }  // namespace cairn::server

@@ -5,12 +5,10 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <atomic>
 #include <iostream>
 #include <memory>
 #include <optional>
 #include <set>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -21,6 +19,7 @@
 #include "apps/interrupt.h"
 #include "apps/number_flag.h"
 #include "apps/records/output_writer.h"
+#include "apps/records/partition_starts.h"
 #include "apps/records/record_printer.h"
 #include "apps/records/start_position.h"
 #include "apps/records/wanted_records.h"
@@ -33,6 +32,9 @@
 #include "cairn/admin.h"
 #include "cairn/consumer.h"
 #include "client/client_impl.h"
+#include "client/partition_reader.h"
+#include "client/topic_ranges.h"
+#include "client/topic_scan.h"
 #include "decoding/schema_registry.h"
 
 namespace cairn::apps {
@@ -40,8 +42,8 @@ namespace {
 
 // How long a consumer may sleep before it looks for interrupts again.
 constexpr int64_t kLookMs = 200;
-// Each partition that is followed takes a thread.
-constexpr int32_t kMaxFollowed = 256;
+// Fetched ahead while following, of all partitions together.
+constexpr size_t kFollowPrefetchBytes = 64 << 20;
 // Notes may differ for each record, so only the first ones are printed.
 constexpr size_t kMaxDecodingNotes = 10;
 constexpr int64_t kRegistryPauseMs = 500;
@@ -96,72 +98,79 @@ class FileProgress {
   const Stopwatch watch_;
 };
 
-// Reads partitions and prints them; `printed` counts over all of them.
+// Reads partitions and prints their records. --count applies to all of them together.
 class PartitionsReader {
  public:
   PartitionsReader(const ConsumeFlags& flags, WantedRecords wanted, std::shared_ptr<Client> client,
-                   const StartPosition& start, std::optional<StartAt> until,
-                   const std::vector<PartitionInfo>& partitions)
+                   std::optional<StartAt> until, const std::vector<PartitionInfo>& partitions)
       : flags_(flags),
         wanted_(std::move(wanted)),
         client_(std::move(client)),
-        start_(start),
         until_(until),
         printer_(flags.format, flags.key_separator, flags.annotates_json()),
         decoder_(SchemasOf(flags, client_), flags.topics.front()),
-        show_partition_(partitions.size() > 1),
+        shows_partition_(partitions.size() > 1),
         progress_(flags, partitions) {}
 
-  absl::Status Read(const PartitionInfo& info) {
-    const int32_t partition = info.partition;
+  // Reads the partition that `options` name.
+  absl::Status Read(const PartitionInfo& info, ConsumerOptions options, client::LogRange range) {
+    client::PartitionReader reader(client_, std::move(options), std::move(range));
     bool first = true;
-    CAIRN_ASSIGN_OR_RETURN(
-        const auto consumer,
-        Consumer::Create(client_, {.topic = flags_.topics.front(),
-                                   .partition = partition,
-                                   .start = start_.In(info),
-                                   .stop_at_end = !flags_.follow,
-                                   .linearizable = flags_.linearizable,
-                                   .reconnect_timeout_ms = ReconnectMs(flags_.follow),
-                                   .traceparent = TraceparentOf(flags_.traceparent),
-                                   .isolation = flags_.chosen_isolation()}));
-    OutputBuffer out(output_);
     ConsumedRecord record;
-    while (!Interrupted() && !stop_.load(std::memory_order_relaxed)) {
-      const Consumer::Result result = consumer->Next(record, kLookMs);
-      if (result == Consumer::Result::kRecord) {
-        if (IsBeyondUntil(record.offset, record.timestamp_ms)) break;
-        if (!flags_.follow) {
-          if (std::exchange(first, false)) progress_.Begin(info, record.offset);
-          progress_.Show(++read_);
-        }
-        if (absl::Status fetched = AwaitSchemas(flags_, decoder_, record); !fetched.ok()) {
-          CAIRN_RETURN_IF_ERROR(out.Flush());
-          return fetched;
-        }
-        if (wanted_.Has(record, decoder_)) {
-          const uint64_t before = printed_.fetch_add(1, std::memory_order_relaxed);
-          if (before >= flags_.count) break;
-          printer_.Append(record, "", show_partition_ ? partition : -1, decoder_, out.text());
-          if (before + 1 == flags_.count) break;
-        }
-        if (IsBeyondUntil(record.offset + 1, record.timestamp_ms)) break;
-        // Flush when the buffer is full, and before any call that may wait.
-        if (out.full() || !consumer->ready()) CAIRN_RETURN_IF_ERROR(out.Flush());
-      } else if (result == Consumer::Result::kEnd) {
-        break;
-      } else if (result == Consumer::Result::kError) {
-        CAIRN_RETURN_IF_ERROR(out.Flush());
-        return consumer->status();
+    while (!done()) {
+      const Consumer::Result result = reader.Next(record, kLookMs);
+      if (result == Consumer::Result::kTimeout) continue;
+      if (result != Consumer::Result::kRecord) break;
+      if (!flags_.follow) {
+        if (std::exchange(first, false)) progress_.Begin(info, record.offset);
+        progress_.Show(++read_);
       }
+      CAIRN_ASSIGN_OR_RETURN(const bool continues, Print(record, info.partition));
+      if (!continues) break;
+      // Flush when the buffer is full, and before any call that may wait.
+      if (out_.full() || !reader.ready()) CAIRN_RETURN_IF_ERROR(out_.Flush());
     }
-    return out.Flush();
+    CAIRN_RETURN_IF_ERROR(out_.Flush());
+    return reader.status();
+  }
+
+  absl::Status Follow(client::TopicScan& scan) {
+    GroupRecord record;
+    while (!done()) {
+      Consumer::Result result = scan.Next(record, 0);
+      if (result == Consumer::Result::kTimeout) {
+        CAIRN_RETURN_IF_ERROR(out_.Flush());
+        result = scan.Next(record, kLookMs);
+      }
+      if (result == Consumer::Result::kTimeout) continue;
+      if (result != Consumer::Result::kRecord) break;
+      shows_partition_ = scan.partition_count() > 1;
+      CAIRN_ASSIGN_OR_RETURN(const bool continues, Print(record, record.partition));
+      if (!continues) scan.Finish(record.partition);
+      // A selective filter would otherwise hold back its matches while a backlog is read.
+      if (out_.full() || flags_.has_filter()) CAIRN_RETURN_IF_ERROR(out_.Flush());
+    }
+    CAIRN_RETURN_IF_ERROR(out_.Flush());
+    return scan.status();
   }
 
   bool done() const { return printed_ >= flags_.count || Interrupted(); }
-  void Stop() { stop_ = true; }
 
  private:
+  // Prints the record if it is wanted. Returns false if its partition has reached --until.
+  absl::StatusOr<bool> Print(const ConsumedRecord& record, int32_t partition) {
+    if (IsBeyondUntil(record.offset, record.timestamp_ms)) return false;
+    if (absl::Status fetched = AwaitSchemas(flags_, decoder_, record); !fetched.ok()) {
+      CAIRN_RETURN_IF_ERROR(out_.Flush());
+      return fetched;
+    }
+    if (wanted_.Has(record, decoder_)) {
+      printer_.Append(record, "", shows_partition_ ? partition : -1, decoder_, out_.text());
+      ++printed_;
+    }
+    return !IsBeyondUntil(record.offset + 1, record.timestamp_ms);
+  }
+
   bool IsBeyondUntil(uint64_t offset, int64_t timestamp_ms) const {
     if (!until_) return false;
     return (until_->kind == StartAt::Kind::kOffset ? static_cast<int64_t>(offset) : timestamp_ms) >=
@@ -171,39 +180,30 @@ class PartitionsReader {
   const ConsumeFlags& flags_;
   const WantedRecords wanted_;
   const std::shared_ptr<Client> client_;
-  const StartPosition start_;
   const std::optional<StartAt> until_;
   const RecordPrinter printer_;
   const decoding::RecordDecoder decoder_;
-  const bool show_partition_;
-  // These are not used with --follow, so only one thread reads.
+  bool shows_partition_;
   FileProgress progress_;
   uint64_t read_ = 0;
+  uint64_t printed_ = 0;
   SharedOutput output_{STDOUT_FILENO};
-  std::atomic<uint64_t> printed_ = 0;
-  std::atomic<bool> stop_ = false;
+  OutputBuffer out_{output_};
 };
 
-absl::Status ReadInTurn(PartitionsReader& reader, const std::vector<PartitionInfo>& partitions) {
-  for (const PartitionInfo& partition : partitions) {
-    if (reader.done()) break;
-    CAIRN_RETURN_IF_ERROR(reader.Read(partition));
+absl::Status ReadInTurn(PartitionsReader& reader, ConsumerOptions options,
+                        const std::vector<PartitionInfo>& partitions,
+                        std::vector<client::PartitionStart> starts, client::TopicRanges& ranges) {
+  for (size_t i = 0; i < partitions.size() && !reader.done(); ++i) {
+    options.partition = partitions[i].partition;
+    options.start = starts[i].at;
+    client::LogRange& range = starts[i].range;
+    if (options.stop_at_end) {
+      CAIRN_ASSIGN_OR_RETURN(range, ranges.Of(options.partition, client::RangeUse::kReadLimit));
+      if (!options.linearizable && range.HasNothingFrom(options.start)) continue;
+    }
+    CAIRN_RETURN_IF_ERROR(reader.Read(partitions[i], options, std::move(range)));
   }
-  return absl::OkStatus();
-}
-
-absl::Status Follow(PartitionsReader& reader, const std::vector<PartitionInfo>& partitions) {
-  std::vector<absl::Status> results(partitions.size());
-  std::vector<std::thread> threads;
-  threads.reserve(partitions.size());
-  for (size_t i = 0; i < partitions.size(); ++i) {
-    threads.emplace_back([&, i] {
-      results[i] = reader.Read(partitions[i]);
-      if (!results[i].ok() || reader.done()) reader.Stop();
-    });
-  }
-  for (std::thread& thread : threads) thread.join();
-  for (const absl::Status& result : results) CAIRN_RETURN_IF_ERROR(result);
   return absl::OkStatus();
 }
 
@@ -219,29 +219,32 @@ absl::Status Consume(const ConsumeFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(WantedRecords wanted,
                          WantedRecords::Make(flags.find, flags.field, flags.key));
   CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
-  std::vector<PartitionInfo> partitions = {{.partition = flags.partition}};
-  if (flags.partition < 0) {
-    CAIRN_ASSIGN_OR_RETURN(TopicInfo topic, Admin(client).DescribeTopic(flags.topics.front()));
-    partitions = std::move(topic.partitions);
+  CAIRN_ASSIGN_OR_RETURN(const TopicInfo topic, Admin(client).DescribeTopic(flags.topics.front()));
+  std::vector<PartitionInfo> partitions = topic.partitions;
+  if (flags.partition >= 0) {
+    CAIRN_RETURN_IF_ERROR(client::CheckPartition(topic, flags.partition));
+    std::erase_if(partitions, [&](const auto& one) { return one.partition != flags.partition; });
   }
-  for (size_t i = 0; start.last > 0 && i < partitions.size(); ++i) {
-    // Only a partition's leader knows where it ends.
-    CAIRN_ASSIGN_OR_RETURN(
-        const auto range,
-        cairn::client::DescribeRange(client->impl(), flags.topics.front(), partitions[i].partition,
-                                     cairn::client::RangeUse::kOffsets, flags.chosen_isolation()));
-    partitions[i].log_start = range.log_start;
-    partitions[i].high_watermark = range.high_watermark;
-    partitions[i].gaps = range.gaps;
+
+  ConsumerOptions options{.topic = topic.name,
+                          .start = start.at,
+                          .stop_at_end = !flags.follow,
+                          .linearizable = flags.linearizable,
+                          .reconnect_timeout_ms = ReconnectMs(flags.follow),
+                          .traceparent = TraceparentOf(flags.traceparent),
+                          .topic_id = topic.id,
+                          .isolation = flags.chosen_isolation()};
+  client::TopicRanges ranges(client->impl(), topic.name, options.isolation);
+  CAIRN_ASSIGN_OR_RETURN(auto starts,
+                         FindPartitionStarts(client, options, start, partitions, ranges));
+  PartitionsReader reader(flags, std::move(wanted), client, until, partitions);
+  if (!flags.follow || flags.partition >= 0) {
+    return ReadInTurn(reader, std::move(options), partitions, std::move(starts), ranges);
   }
-  if (flags.follow && partitions.size() > kMaxFollowed) {
-    return absl::InvalidArgumentError(
-        base::StrCat("the topic has ", partitions.size(), " partitions, but at most ", kMaxFollowed,
-                     " can be followed at once; select one with --partition"));
-  }
-  PartitionsReader reader(flags, std::move(wanted), std::move(client), start, until, partitions);
-  if (!flags.follow || partitions.size() == 1) return ReadInTurn(reader, partitions);
-  return Follow(reader, partitions);
+
+  options.prefetch_bytes = kFollowPrefetchBytes;
+  client::TopicScan scan(client, std::move(options), std::move(starts));
+  return reader.Follow(scan);
 }
 
 // Call it after the flags that they exclude.
@@ -440,7 +443,8 @@ void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
       ->type_name("N")
       ->check(CLI::PositiveNumber)
       ->default_str("all");
-  command->add_flag("-f,--follow", flags->follow, "Wait for new records until interrupted");
+  command->add_flag("-f,--follow", flags->follow,
+                    "Wait for new records, also in added partitions, until interrupted");
   const CLI::Option* format =
       command
           ->add_option(

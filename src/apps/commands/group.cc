@@ -6,6 +6,7 @@
 #include <iostream>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -199,29 +200,101 @@ absl::StatusOr<GroupReset> ReadReset(const GroupFlags& flags) {
   return reset;
 }
 
+// The node moves an offset beyond the log to its end, which would skip the backlog of a user who
+// meant a time.
+absl::Status CheckIsNoUnixTime(GroupAdmin& admin, GroupReset reset) {
+  const auto number = static_cast<uint64_t>(reset.value);
+  if (reset.to != GroupReset::To::kOffset || !LooksLikeUnixTime(number)) return absl::OkStatus();
+
+  reset.dry_run = true;
+  CAIRN_ASSIGN_OR_RETURN(const auto offsets, admin.ResetOffsets(reset));
+  const auto reaches_it = [number](const PartitionOffset& one) { return one.offset >= number; };
+  if (std::ranges::any_of(offsets, reaches_it)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      base::StrCat("--to ", number, " is beyond the end of the log", UnixTimeAdvice(number)));
+}
+
+bool IsClamped(const GroupReset& reset, const PartitionOffset& result) {
+  return reset.to == GroupReset::To::kOffset && result.offset != static_cast<uint64_t>(reset.value);
+}
+
+void WarnOfClamping(const GroupReset& reset, const std::vector<PartitionOffset>& offsets) {
+  for (const PartitionOffset& one : offsets) {
+    if (!IsClamped(reset, one)) continue;
+    const bool is_beyond = one.offset < static_cast<uint64_t>(reset.value);
+    std::cerr << "warning: offset " << WithCommas(static_cast<uint64_t>(reset.value))
+              << (is_beyond ? " is beyond the end of " : " is before the start of ") << one.topic
+              << '/' << one.partition << ", so " << (is_beyond ? "the end" : "the start")
+              << " is used\n";
+  }
+}
+
+// The committed offsets in `topic`, by partition. Nullopt if the group could not be described.
+using PreviousOffsets = std::optional<std::map<int32_t, uint64_t>>;
+
+PreviousOffsets OffsetsIn(const absl::StatusOr<GroupInfo>& group, const std::string& topic) {
+  std::map<int32_t, uint64_t> offsets;
+  if (absl::IsNotFound(group.status())) return offsets;
+  if (!group.ok()) return std::nullopt;
+  for (const GroupInfo::Partition& row : group->partitions) {
+    if (row.topic == topic && row.committed) offsets[row.partition] = *row.committed;
+  }
+  return offsets;
+}
+
+void PrintResetJson(const GroupReset& reset, const std::vector<PartitionOffset>& offsets,
+                    const PreviousOffsets& previous) {
+  GroupJson rows = GroupJson::array();
+  for (const PartitionOffset& one : offsets) {
+    GroupJson row = {{"topic", one.topic}, {"partition", one.partition}, {"offset", one.offset}};
+    if (previous) {
+      const auto before = previous->find(one.partition);
+      row["previous_offset"] = before == previous->end() ? GroupJson() : GroupJson(before->second);
+    }
+    if (IsClamped(reset, one)) row["clamped"] = true;
+    rows.push_back(std::move(row));
+  }
+  std::cout << base::DumpJson(GroupJson{
+                   {"group", reset.group}, {"dry_run", reset.dry_run}, {"partitions", rows}})
+            << '\n';
+}
+
+void PrintResetText(const GroupReset& reset, const std::vector<PartitionOffset>& offsets,
+                    const PreviousOffsets& previous) {
+  for (const PartitionOffset& one : offsets) {
+    std::cout << one.topic << '/' << one.partition
+              << (reset.dry_run ? " would resume at " : " will resume at ")
+              << WithCommas(one.offset);
+    if (previous && previous->contains(one.partition)) {
+      std::cout << " (previous offset: " << WithCommas(previous->at(one.partition)) << ')';
+    } else if (previous) {
+      std::cout << " (previous offset: none)";
+    }
+    std::cout << '\n';
+  }
+}
+
 absl::Status ResetGroup(GroupAdmin& admin, const GroupFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const GroupReset reset, ReadReset(flags));
-  const bool is_new = !flags.json() && absl::IsNotFound(admin.DescribeGroup(flags.group).status());
+  CAIRN_RETURN_IF_ERROR(CheckIsNoUnixTime(admin, reset));
+  const absl::StatusOr<GroupInfo> before = admin.DescribeGroup(flags.group);
   CAIRN_ASSIGN_OR_RETURN(const auto offsets, admin.ResetOffsets(reset));
-  if (is_new) {
+  const PreviousOffsets previous = OffsetsIn(before, reset.topic);
+  if (flags.json()) {
+    PrintResetJson(reset, offsets, previous);
+    return absl::OkStatus();
+  }
+
+  if (absl::IsNotFound(before.status())) {
     std::cerr << "warning: this " << (flags.dry_run ? "would create" : "created")
               << " the new group " << Printable(flags.group)
               << "; `cairn group list` shows the existing ones\n";
+  } else if (!before.ok()) {
+    std::cerr << "warning: the previous offsets are unknown: "
+              << OneLine(base::StdView(before.status().message())) << '\n';
   }
-  GroupJson json = GroupJson::array();
-  for (const PartitionOffset& one : offsets) {
-    json.push_back({{"topic", one.topic}, {"partition", one.partition}, {"offset", one.offset}});
-    if (!flags.json()) {
-      std::cout << one.topic << '/' << one.partition
-                << (flags.dry_run ? " would resume at " : " will resume at ")
-                << WithCommas(one.offset) << '\n';
-    }
-  }
-  if (flags.json()) {
-    std::cout << base::DumpJson(GroupJson{
-                     {"group", flags.group}, {"dry_run", flags.dry_run}, {"partitions", json}})
-              << '\n';
-  }
+  WarnOfClamping(reset, offsets);
+  PrintResetText(reset, offsets, previous);
   return absl::OkStatus();
 }
 

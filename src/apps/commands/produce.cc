@@ -6,9 +6,9 @@
 
 #include <CLI/CLI.hpp>
 #include <atomic>
+#include <cstdlib>
 #include <iostream>
 #include <memory>
-#include <mutex>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <vector>
@@ -17,13 +17,17 @@
 #include "apps/interactive.h"
 #include "apps/interrupt.h"
 #include "apps/number_flag.h"
+#include "apps/records/input_ledger.h"
 #include "apps/records/produce_source.h"
+#include "apps/records/resume_advice.h"
 #include "apps/report.h"
 #include "apps/schema/record_encoder.h"
 #include "apps/separator_flag.h"
+#include "base/error_info.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "cairn/admin.h"
 #include "cairn/producer.h"
 #include "log/compression.h"
 
@@ -34,6 +38,7 @@ struct ProduceFlags {
   ClientFlags client;
   std::string topic;
   int32_t partition = -1;
+  bool keep_partitions = false;
   std::string file;
   std::optional<std::string> key;
   std::vector<std::string> headers;  // NAME=VALUE
@@ -55,22 +60,14 @@ constexpr uint64_t kMaxTracedRecords = 1000;
 // The acknowledged records, counted on the library's threads.
 struct Tally {
   std::atomic<uint64_t> acknowledged = 0;
-  std::atomic<bool> failed = false;
-  std::mutex mutex;
-  absl::Status first_failure;          // guarded by mutex
   std::atomic<int32_t> partition = 0;  // of the latest batch
   std::atomic<uint64_t> offset = 0;
 
   void Note(const BatchDelivery& batch) {
-    if (batch.status.ok()) {
-      partition = batch.partition;
-      offset = batch.base_offset;
-      acknowledged += batch.record_count;
-      return;
-    }
-    const std::scoped_lock lock(mutex);
-    if (!failed) first_failure = batch.status;
-    failed = true;
+    if (!batch.status.ok()) return;
+    partition = batch.partition;
+    offset = batch.base_offset;
+    acknowledged += batch.record_count;
   }
 };
 
@@ -99,17 +96,19 @@ class InputProgress {
   const Stopwatch watch_;
 };
 
-void PrintSummary(const ProduceFlags& flags, uint64_t records, uint64_t bytes, double seconds) {
+void PrintSummary(const ProduceFlags& flags, uint64_t records, uint64_t bytes, double seconds,
+                  uint64_t moved_records) {
   const double per_second = seconds > 0 ? static_cast<double>(records) / seconds : 0;
   const double bytes_per_second = seconds > 0 ? static_cast<double>(bytes) / seconds : 0;
   if (flags.client.output == OutputFormat::kJson) {
-    std::cout << base::DumpJson(nlohmann::ordered_json{{"topic", flags.topic},
-                                                       {"records", records},
-                                                       {"bytes", bytes},
-                                                       {"seconds", seconds},
-                                                       {"records_per_second", per_second},
-                                                       {"bytes_per_second", bytes_per_second}})
-              << '\n';
+    nlohmann::ordered_json json = {{"topic", flags.topic},
+                                   {"records", records},
+                                   {"bytes", bytes},
+                                   {"seconds", seconds},
+                                   {"records_per_second", per_second},
+                                   {"bytes_per_second", bytes_per_second}};
+    if (moved_records > 0) json["moved_records"] = moved_records;
+    std::cout << base::DumpJson(json) << '\n';
     return;
   }
   char time[32];
@@ -120,7 +119,7 @@ void PrintSummary(const ProduceFlags& flags, uint64_t records, uint64_t bytes, d
             << "/s, all on disk\n";
 }
 
-absl::StatusOr<ProducerOptions> MakeOptions(const ProduceFlags& flags, Tally& tally) {
+absl::StatusOr<ProducerOptions> MakeOptions(const ProduceFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const log::Codec codec, log::ParseCodec(flags.codec));
   return ProducerOptions{
       .topic = flags.topic,
@@ -131,7 +130,8 @@ absl::StatusOr<ProducerOptions> MakeOptions(const ProduceFlags& flags, Tally& ta
       .batch_bytes = flags.batch_bytes,
       .idempotent = !flags.no_idempotence,
       .delivery_timeout_ms = static_cast<int64_t>(flags.client.timeout_s * 1000),
-      .on_batch = [&tally](const BatchDelivery& batch) { tally.Note(batch); },
+      // Each partition then has its lines in order and without a gap.
+      .stop_at_failure = !flags.no_idempotence,
   };
 }
 
@@ -144,84 +144,162 @@ absl::Status EncodeLine(RecordEncoder& encoder, const ProduceSource& source, Rec
   return absl::OkStatus();
 }
 
-// Everything of the input that could be read is on disk when it returns OK.
-absl::Status ProduceAll(const ProduceFlags& flags, int fd) {
-  CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
-  std::optional<RecordEncoder> encoder;
-  if (flags.source.encoded.key || flags.source.encoded.value) {
-    CAIRN_ASSIGN_OR_RETURN(
-        encoder, RecordEncoder::Create(client, flags.topic, flags.key_schema, flags.value_schema));
-  }
-  Tally tally;
-  CAIRN_ASSIGN_OR_RETURN(const ProducerOptions options, MakeOptions(flags, tally));
-  CAIRN_ASSIGN_OR_RETURN(const auto producer, Producer::Create(std::move(client), options));
-
-  ProduceSource source(flags.source, fd);
-  CAIRN_RETURN_IF_ERROR(source.Skip(flags.skip));
-  InputProgress progress(fd);
-  const Stopwatch watch;
-  uint64_t bytes = 0;
-  absl::Status failure;
-  Record record;
-  std::vector<Header> headers;
-  for (const std::string_view header : flags.headers) {
-    const size_t equals = header.find('=');
-    headers.push_back({.name = header.substr(0, equals), .value = header.substr(equals + 1)});
-  }
-  const std::string traceparent = TraceparentOf(flags.traceparent);
-  uint64_t records = 0;         // records that the producer has taken
-  uint64_t taken = flags.skip;  // parts of the input, including the skipped parts
-  while (!tally.failed.load(std::memory_order_relaxed)) {
-    const absl::StatusOr<bool> more = source.Next(record);
-    failure = more.ok() ? absl::OkStatus() : more.status();
-    if (!failure.ok() || !*more) break;
-    if (flags.key) record.key = *flags.key;
-    // As in a line with a separator.
-    if (flags.key && flags.key->empty() && flags.source.encoded.key) record.key.reset();
-    if (!headers.empty()) record.headers = headers;
-    record.traceparent = records < kMaxTracedRecords ? traceparent : std::string_view();
-    if (encoder) failure = EncodeLine(*encoder, source, record);
-    if (failure.ok()) failure = producer->Produce(record);
-    if (!failure.ok()) break;
-    ++records;
-    taken = source.position();
-    bytes += (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
-    progress.Show(source.bytes(), tally);
-  }
-  const absl::Status flushed = producer->Close();
-  if (failure.ok() && !flushed.ok()) failure = flushed;
-  if (tally.failed) {
-    const std::scoped_lock lock(tally.mutex);
-    failure = tally.first_failure;
-  }
-  if (failure.ok() && Interrupted()) failure = absl::CancelledError("interrupted");
-  const std::string conversion = source.Conversion();
-  if (!conversion.empty() && flags.client.output == OutputFormat::kText) {
-    std::cerr << "the input was read as text, " << conversion << '\n';
-  }
-  if (source.first_kept_return() > 0 && flags.client.output == OutputFormat::kText) {
-    std::cerr << "warning: line " << source.first_kept_return()
-              << " ends with a carriage return, which was stored as part of the record\n";
-  }
-  if (failure.ok()) {
-    PrintSummary(flags, tally.acknowledged, bytes, watch.seconds());
-    if (tally.acknowledged == 1 && flags.client.output == OutputFormat::kText &&
-        PrintsToTerminal()) {
-      std::cout << "partition " << tally.partition << ", offset " << tally.offset << '\n';
+// One run of the command, from its input to the acknowledgements.
+class Load {
+ public:
+  // `flags` outlive the load, which does not own the descriptor.
+  Load(const ProduceFlags& flags, int fd)
+      : flags_(flags), fd_(fd), source_(flags.source, fd), taken_lines_(flags.skip) {
+    for (const std::string_view header : flags.headers) {
+      const size_t equals = header.find('=');
+      headers_.push_back({.name = header.substr(0, equals), .value = header.substr(equals + 1)});
     }
-    return failure;
   }
-  std::string counted = base::StrCat(base::StdView(failure.message()), " (",
-                                     tally.acknowledged.load(), " records before it are on disk");
-  // The place to resume is known only when all records are acknowledged.
-  if (tally.acknowledged == records && taken > 0) {
-    counted += base::StrCat("; to resume after them, add --skip ", taken);
+
+  // Everything of the input that could be read is on disk when it returns OK.
+  absl::Status Run() {
+    CAIRN_RETURN_IF_ERROR(Open());
+    CAIRN_RETURN_IF_ERROR(source_.Skip(flags_.skip));
+    const Stopwatch watch;
+    absl::Status failure = SendAll();
+    failure.Update(producer_->Close());
+    if (failure.ok() && Interrupted()) failure = absl::CancelledError("interrupted");
+
+    const bool prints_text = flags_.client.output == OutputFormat::kText;
+    if (prints_text) PrintNotes();
+    if (!failure.ok() || ledger_.has_failed()) return Explain(std::move(failure));
+    PrintSummary(flags_, tally_.acknowledged, bytes_, watch.seconds(), ledger_.moved_records());
+    if (tally_.acknowledged == 1 && prints_text && PrintsToTerminal()) {
+      std::cout << "partition " << tally_.partition << ", offset " << tally_.offset << '\n';
+    }
+    return absl::OkStatus();
   }
-  absl::Status told(failure.code(), counted + ")");
-  failure.ForEachPayload(
-      [&told](absl::string_view url, const absl::Cord& payload) { told.SetPayload(url, payload); });
-  return told;
-}
+
+ private:
+  absl::Status Open() {
+    CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags_.client));
+    if (flags_.source.encoded.key || flags_.source.encoded.value) {
+      CAIRN_ASSIGN_OR_RETURN(
+          encoder_,
+          RecordEncoder::Create(client, flags_.topic, flags_.key_schema, flags_.value_schema));
+    }
+
+    CAIRN_ASSIGN_OR_RETURN(ProducerOptions options, MakeOptions(flags_));
+    options.on_batch = [this](const BatchDelivery& batch) {
+      tally_.Note(batch);
+      ledger_.NoteBatch(batch);
+    };
+    if (flags_.keep_partitions) {
+      options.partitioner = [this](const Record&, int32_t) {
+        return source_.partition().value_or(0);
+      };
+    }
+    CAIRN_ASSIGN_OR_RETURN(producer_, Producer::Create(client, std::move(options)));
+
+    CAIRN_ASSIGN_OR_RETURN(const TopicInfo topic, Admin(client).DescribeTopic(flags_.topic));
+    const std::optional<CleanupPolicy> policy = topic.settings.cleanup_policy;
+    needs_keys_ = policy == CleanupPolicy::kCompact || policy == CleanupPolicy::kCompactAndDelete;
+    return absl::OkStatus();
+  }
+
+  absl::Status SendAll() {
+    InputProgress progress(fd_);
+    const std::string traceparent = TraceparentOf(flags_.traceparent);
+    Record record;
+    for (uint64_t records = 0; !ledger_.has_failed(); ++records) {
+      CAIRN_ASSIGN_OR_RETURN(const bool more, source_.Next(record));
+      if (!more) break;
+      if (flags_.key) record.key = *flags_.key;
+      // As in a line with a separator.
+      if (flags_.key && flags_.key->empty() && flags_.source.encoded.key) record.key.reset();
+      if (!headers_.empty()) record.headers = headers_;
+      record.traceparent = records < kMaxTracedRecords ? traceparent : std::string_view();
+      if (encoder_) CAIRN_RETURN_IF_ERROR(EncodeLine(*encoder_, source_, record));
+
+      if (const absl::Status sent = Send(record); !sent.ok()) {
+        return WithText(base::StrCat(source_.part(), " ", source_.position(), " of the input: "),
+                        sent, "");
+      }
+      if (ledger_.is_full()) CAIRN_RETURN_IF_ERROR(producer_->Flush());
+      progress.Show(source_.bytes(), tally_);
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Send(const Record& record) {
+    // The node would reject it only after later lines are stored in other partitions.
+    if (needs_keys_ && !record.key) {
+      return base::MakeError(absl::StatusCode::kInvalidArgument,
+                             "the record has no key, which a compacted topic requires",
+                             base::reason::kRecordWithoutKey);
+    }
+    if (flags_.keep_partitions) CAIRN_RETURN_IF_ERROR(CheckNamedPartition());
+
+    absl::Status taken = producer_->Produce(
+        record, ledger_.Add(source_.position(), source_.text(), source_.partition()));
+    if (!taken.ok()) {
+      ledger_.RemoveLast();
+      return taken;
+    }
+    taken_lines_ = source_.position();
+    bytes_ += (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
+    return absl::OkStatus();
+  }
+
+  // `cairn consume` omits the partition for a topic that has only one.
+  absl::Status CheckNamedPartition() const {
+    const int32_t count = producer_->partition_count();
+    const std::optional<int32_t> named = source_.partition();
+    if (named ? *named < count : count == 1) return absl::OkStatus();
+    if (!named) {
+      return absl::DataLossError("--keep-partitions requires a partition number in \"partition\"");
+    }
+    return base::MakeError(absl::StatusCode::kNotFound,
+                           base::StrCat("topic '", flags_.topic, "' has partitions 0 to ",
+                                        count - 1, ", not ", *named),
+                           base::reason::kUnknownPartition,
+                           {{"partition_count", base::StrCat(count)}});
+  }
+
+  void PrintNotes() const {
+    if (const std::string conversion = source_.Conversion(); !conversion.empty()) {
+      std::cerr << "the input was read as text, " << conversion << '\n';
+    }
+    if (source_.first_kept_return() > 0) {
+      std::cerr << "warning: line " << source_.first_kept_return()
+                << " ends with a carriage return, which was stored as part of the record\n";
+    }
+    if (const uint64_t moved = ledger_.moved_records(); moved > 0) {
+      std::cerr << "warning: the field \"partition\" was ignored, and " << WithCommas(moved)
+                << (moved == 1 ? " record is" : " records are")
+                << " in another partition now; --keep-partitions uses it\n";
+    }
+  }
+
+  // A batch that the node has rejected precedes the line at which reading has stopped.
+  absl::Status Explain(absl::Status failure) const {
+    const char* const directory = std::getenv("TMPDIR");
+    return WithResumeAdvice(
+        {.failure = ledger_.failure().value_or(LoadFailure{.status = std::move(failure)}),
+         .unstored = ledger_.Unstored(),
+         .stored_records = tally_.acknowledged,
+         .taken_lines = taken_lines_,
+         .has_blocks = flags_.source.raw_bytes > 0},
+        directory != nullptr && *directory != '\0' ? directory : "/tmp");
+  }
+
+  const ProduceFlags& flags_;
+  const int fd_;
+  ProduceSource source_;
+  std::vector<Header> headers_;
+  std::optional<RecordEncoder> encoder_;
+  bool needs_keys_ = false;
+  uint64_t taken_lines_;  // up to the last one that the producer has taken
+  uint64_t bytes_ = 0;
+  Tally tally_;
+  InputLedger ledger_;
+  std::unique_ptr<Producer> producer_;  // last: its callbacks use the members above
+};
 
 void AddEncodingFlags(CLI::App& command, ProduceFlags& flags, CLI::Option* raw) {
   command
@@ -269,7 +347,7 @@ int Run(ProduceFlags& flags, const Chosen& chosen) {
       return Fail(chosen, absl::ErrnoToStatus(errno, "cannot open '" + flags.file + "'"));
     }
   }
-  const absl::Status status = ProduceAll(flags, fd);
+  const absl::Status status = Load(flags, fd).Run();
   if (fd != STDIN_FILENO) close(fd);
   return status.ok() ? kDone : Fail(chosen, status);
 }
@@ -297,15 +375,22 @@ void AddProduceCommand(CLI::App& app, Chosen& chosen) {
   CLI::Option* jsonl = command->add_flag(
       "--jsonl", flags->source.jsonl,
       "Parse each line as a JSON object with the fields key, value (or key_base64, value_base64), "
-      "headers and timestamp_ms. Also accepts the output of kcat -J");
+      "headers and timestamp_ms. A null value is a tombstone. Also accepts the output of kcat -J");
+  command
+      ->add_flag("--keep-partitions", flags->keep_partitions,
+                 "Write each record to the partition that its field partition names")
+      ->needs(jsonl)
+      ->excludes("--partition");
   CLI::Option* json_value =
       command->add_flag("--json-value", flags->source.json_value,
                         "Validate each line as JSON and store it as the value");
-  CLI::Option* key_field = command
-                               ->add_option("--key-field", flags->source.key_field,
-                                            "Use this JSON field as the record key")
-                               ->type_name("NAME")
-                               ->needs(json_value);
+  CLI::Option* key_field =
+      command
+          ->add_option(
+              "--key-field", flags->source.key_field,
+              "Use this JSON field as the record key, such as id, customer.id or items[0].sku")
+          ->type_name("FIELD")
+          ->needs(json_value);
   command
       ->add_option_function<std::string>(
           "-k,--key", [flags](const std::string& key) { flags->key = key; },

@@ -5,8 +5,11 @@
 #include <cerrno>
 
 #include "apps/interrupt.h"
+#include "base/printable.h"
 
 namespace cairn::apps {
+
+SharedOutput::SharedOutput(int fd) : fd_(fd), is_terminal_(isatty(fd) != 0) {}
 
 absl::Status SharedOutput::Write(std::string_view bytes) {
   base::MutexLock lock(mutex_);
@@ -25,6 +28,7 @@ absl::Status SharedOutput::Write(std::string_view bytes) {
 
 absl::Status OutputBuffer::Flush() {
   if (text_.empty()) return absl::OkStatus();
+  if (output_.is_terminal()) text_ = base::WithoutSteering(text_);
   const absl::Status status = output_.Write(text_);
   text_.clear();
   return status;

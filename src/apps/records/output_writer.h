@@ -12,7 +12,9 @@ namespace cairn::apps {
 // The descriptor, shared by the threads that print. Thread-safe.
 class SharedOutput {
  public:
-  explicit SharedOutput(int fd) : fd_(fd) {}
+  explicit SharedOutput(int fd);
+
+  bool is_terminal() const { return is_terminal_; }
 
   // All of `bytes`, in one piece beside other threads. Errors: CANCELLED when the reader went away
   // or an interrupt came; of write.
@@ -20,10 +22,12 @@ class SharedOutput {
 
  private:
   const int fd_;
+  const bool is_terminal_;
   base::Mutex mutex_;
 };
 
-// What one thread prints, collected until it is worth a write. Thread-compatible.
+// What one thread prints, collected until it is worth a write. On a terminal, control
+// characters are written as escapes, because records are other people's bytes. Thread-compatible.
 class OutputBuffer {
  public:
   explicit OutputBuffer(SharedOutput& output) : output_(output) { text_.reserve(2 * kFlushBytes); }

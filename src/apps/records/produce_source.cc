@@ -81,6 +81,7 @@ absl::StatusOr<bool> ProduceSource::Next(Record& record) {
     CAIRN_ASSIGN_OR_RETURN(const bool more, NextPart(text));
     if (!more) return false;
   } while (IsBlank(text));
+  text_ = text;
   if (options_.raw_bytes > 0) {
     record.value = text;
     return true;
@@ -94,8 +95,9 @@ absl::StatusOr<bool> ProduceSource::Next(Record& record) {
 
 absl::Status ProduceSource::ReadLine(std::string_view text, Record& record) {
   if (options_.is_json()) {
-    const absl::Status parsed = options_.jsonl ? json_.Parse(text, options_.encoded)
-                                               : json_.ParseAsValue(text, options_.key_field);
+    const absl::Status parsed =
+        options_.jsonl ? json_.Parse(text, options_.encoded)
+                       : json_.ParseAsValue(text, options_.key_field, options_.encoded);
     if (!parsed.ok()) {
       return absl::DataLossError(base::StrCat(": ", base::StdView(parsed.message())));
     }

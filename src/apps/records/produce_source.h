@@ -3,7 +3,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -42,6 +44,9 @@ class ProduceSource {
 
   // Of the last record. Empty without `jsonl`.
   const DecodedParts& decoded() const { return json_.decoded(); }
+  std::optional<int32_t> partition() const { return json_.partition(); }
+  // The line or block of the last record, without its line end. It lives as long as the record.
+  std::string_view text() const { return text_; }
 
   // Parts of the input up to and including the last record, or what was no record.
   uint64_t position() const { return position_; }
@@ -65,6 +70,7 @@ class ProduceSource {
   const SourceOptions& options_;
   RecordReader reader_;
   JsonRecord json_;
+  std::string_view text_;
   uint64_t position_ = 0;
   uint64_t bytes_ = 0;
   uint64_t first_kept_return_ = 0;

@@ -8,13 +8,14 @@
 #include <span>
 
 #include "absl/strings/escaping.h"
+#include "apps/records/written_json.h"
 #include "base/json.h"
 #include "base/json_bytes.h"
 #include "base/nearest_name.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "console/field_path.h"
 #include "decoding/schema_json.h"
-#include "schemas/formats/json_literals.h"
 
 namespace cairn::apps {
 namespace {
@@ -46,34 +47,6 @@ absl::Status TakeBytes(const nlohmann::json& object, const std::string& name,
   return absl::OkStatus();
 }
 
-// Returns the text of the top-level field `name` of `line`, which is a valid JSON object. As in the
-// parser, the last of several fields with one name counts.
-std::string_view FieldAsWritten(std::string_view line, const std::string& name) {
-  std::string_view found;
-  std::string_view last_string;
-  size_t begin = std::string_view::npos;  // of the value of such a field
-  int depth = 0;
-  for (size_t at = 0; at < line.size(); ++at) {
-    const char c = line[at];
-    if (depth == 1 && (c == ',' || c == '}') && begin != std::string_view::npos) {
-      found = base::Trim(line.substr(begin, at - begin));
-      begin = std::string_view::npos;
-    }
-    if (c == '"') {
-      const size_t first = at++;
-      while (line[at] != '"') at += line[at] == '\\' ? 2 : 1;
-      last_string = line.substr(first, at + 1 - first);
-    } else if (c == '{' || c == '[') {
-      ++depth;
-    } else if (c == '}' || c == ']') {
-      --depth;
-    } else if (c == ':' && depth == 1 && base::ParseJson(last_string) == name) {
-      begin = at + 1;
-    }
-  }
-  return found;
-}
-
 // The JSON to encode in the field `name`, which is not null: the content of a string, or else the
 // field itself.
 std::string JsonToEncode(const nlohmann::json& object, std::string_view line,
@@ -81,11 +54,8 @@ std::string JsonToEncode(const nlohmann::json& object, std::string_view line,
   const nlohmann::json& given = object[name];
   if (given.is_string()) return given.get<std::string>();
 
-  // The sorted form gives equal keys the same bytes, and so the same partition.
-  const std::string_view written = FieldAsWritten(line, name);
-  const auto literals = schemas::JsonLiterals::Read(given, written);
-  if (!literals.ok()) return std::string(written);
-  return literals->HasRoundedNumber() ? literals->Dump(given) : base::DumpJson(given);
+  // A JSON Schema stores the text, so another order of members would be another key.
+  return std::string(MemberAsWritten(line, name));
 }
 
 bool HasField(const nlohmann::json& object, const std::string& name) {
@@ -246,6 +216,11 @@ absl::Status JsonRecord::Parse(std::string_view line, EncodedParts encoded) {
   if (encoded.key || encoded.value)
     CAIRN_RETURN_IF_ERROR(decoding::CheckSchemaJson(line));  // its depth
   decoded_ = {};
+  partition_.reset();
+  if (const auto named = object.find("partition");
+      named != object.end() && named->is_number_unsigned() && *named <= INT32_MAX) {
+    partition_ = named->get<int32_t>();
+  }
   CAIRN_RETURN_IF_ERROR(TakePart(object, line, "key", encoded.key, key_, decoded_.key));
   CAIRN_RETURN_IF_ERROR(
       TakePart(object, line, kcat ? "payload" : "value", encoded.value, value_, decoded_.value));
@@ -317,26 +292,50 @@ bool HasRoundedInteger(const nlohmann::json& json) {
   return json.is_number_float() && std::abs(json.get<double>()) >= 0x1p63;
 }
 
+// A top-level field with exactly this name comes first, even if the name is no valid path.
+absl::StatusOr<const nlohmann::json*> FindKeyField(const nlohmann::json& json,
+                                                   std::string_view line,
+                                                   const std::string& key_field) {
+  std::vector<const nlohmann::json*> found;
+  if (json.is_object() && json.contains(key_field)) {
+    found.push_back(&json[key_field]);
+  } else {
+    CAIRN_ASSIGN_OR_RETURN(const console::FieldPath path, console::FieldPath::Parse(key_field));
+    path.AnyOf(json, [&found](const nlohmann::json& value) {
+      if (found.empty() || found.front() != &value) found.push_back(&value);
+      return found.size() > 1;
+    });
+  }
+
+  if (found.size() > 1) {
+    return absl::InvalidArgumentError(
+        base::StrCat("\"", key_field, "\" selects several fields, but a record has one key"));
+  }
+  if (found.empty() || found.front()->is_null()) {
+    return absl::InvalidArgumentError(base::StrCat("there is no field \"", key_field,
+                                                   "\" to take the key from",
+                                                   json.is_array() ? LayoutHint(line) : ""));
+  }
+  return found.front();
+}
+
 }  // namespace
 
-absl::Status JsonRecord::ParseAsValue(std::string_view line, const std::string& key_field) {
+absl::Status JsonRecord::ParseAsValue(std::string_view line, const std::string& key_field,
+                                      EncodedParts encoded) {
   const nlohmann::json json = base::ParseJson(line);
   if (json.is_discarded()) {
     return absl::InvalidArgumentError(base::StrCat("this is not JSON", LayoutHint(line)));
   }
   key_.reset();
   if (!key_field.empty()) {
-    const auto key = json.is_object() ? json.find(key_field) : json.end();
-    if (key == json.end() || key->is_null()) {
-      return absl::InvalidArgumentError(base::StrCat("there is no field \"", key_field,
-                                                     "\" to take the key from",
-                                                     json.is_array() ? LayoutHint(line) : ""));
-    }
+    CAIRN_ASSIGN_OR_RETURN(const nlohmann::json* key, FindKeyField(json, line, key_field));
     if (key->is_string()) {
       key_ = key->get<std::string>();
-    } else if (key->is_number_float()) {
-      // The parser has rounded it to a double, which different numbers can share.
-      key_ = std::string(FieldAsWritten(line, key_field));
+    } else if (key->is_number_float() || (encoded.key && key->is_structured())) {
+      // The parser has rounded a number to a double, which different numbers can share. An encoded
+      // key must be the same as with --key and --jsonl.
+      key_ = std::string(ValueAsWritten(line, json, *key));
     } else if (HasRoundedInteger(*key)) {
       return absl::InvalidArgumentError(base::StrCat(
           "the field \"", key_field, "\" contains a number too large for a key; quote the number"));

@@ -43,16 +43,19 @@ struct DecodedParts {
 // A record parsed from JSON: its text, and a Record that borrows from it.
 class JsonRecord {
  public:
-  // "topic", "partition" and "offset" are ignored, what a schema made of key and value, and where
+  // "topic" and "offset" are ignored, what a schema made of key and value, and where
   // kcat read the record from. Errors:
   // INVALID_ARGUMENT saying which field is wrong or not known, or why it is unclear whether the key
   // or value is null.
   absl::Status Parse(std::string_view line, EncodedParts encoded = {});
-  // Makes the line, which is any JSON, the value, and its field `key_field` the key; no key when
-  // that is empty. `line` outlives the record. Errors: INVALID_ARGUMENT.
-  absl::Status ParseAsValue(std::string_view line, const std::string& key_field);
+  // Makes the line, which is any JSON, the value, and its field `key_field`, a console::FieldPath,
+  // the key; no key when that is empty. `line` outlives the record. Errors: INVALID_ARGUMENT.
+  absl::Status ParseAsValue(std::string_view line, const std::string& key_field,
+                            EncodedParts encoded = {});
   const Record& record() const { return record_; }
   const DecodedParts& decoded() const { return decoded_; }
+  // The line's "partition", if that is a partition number.
+  std::optional<int32_t> partition() const { return partition_; }
 
  private:
   struct OwnedHeader {
@@ -70,6 +73,7 @@ class JsonRecord {
   std::vector<Header> headers_;
   Record record_;
   DecodedParts decoded_;
+  std::optional<int32_t> partition_;
 };
 
 }  // namespace cairn::apps

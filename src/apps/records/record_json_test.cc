@@ -153,5 +153,31 @@ TEST(RecordJsonTest, SaysWhatIsWrongWithALine) {
   }
 }
 
+TEST(RecordJsonTest, TheKeyFieldMayBeNested) {
+  JsonRecord parsed;
+  const std::string line =
+      R"({"a.b":"top","a":{"b":"below","c":"]"},"items":[{"n":[0,1]}, {"n": 1.50 }],"x[":"odd"})";
+  for (const auto& [field, key] : {std::pair("a.b", "top"),
+                                   {"$.a.c", "]"},
+                                   {"items[1].n", "1.50"},
+                                   {"items.0.n.1", "1"},
+                                   {"x[", "odd"}}) {
+    ASSERT_TRUE(parsed.ParseAsValue(line, field).ok()) << field;
+    EXPECT_EQ(parsed.record().key, key) << field;
+  }
+  for (const char* wrong : {"items[*].n", "a.d", "items[-1]"}) {
+    EXPECT_FALSE(parsed.ParseAsValue(line, wrong).ok()) << wrong;
+  }
+}
+
+TEST(RecordJsonTest, AKeyToEncodeKeepsTheOrderOfItsMembers) {
+  JsonRecord parsed;
+  const std::string line = R"({"key": {"tenant":"a","id":1.0}, "value": null})";
+  ASSERT_TRUE(parsed.Parse(line, {.key = true}).ok());
+  EXPECT_EQ(parsed.record().key, R"({"tenant":"a","id":1.0})");
+  ASSERT_TRUE(parsed.ParseAsValue(line, "key", {.key = true}).ok());
+  EXPECT_EQ(parsed.record().key, R"({"tenant":"a","id":1.0})");
+}
+
 }  // namespace
 }  // namespace cairn::apps

@@ -5,7 +5,6 @@
 #include <optional>
 
 #include "absl/strings/ascii.h"
-#include "base/last_offsets.h"
 #include "base/quantity.h"
 #include "base/strings.h"
 
@@ -39,12 +38,26 @@ std::optional<absl::Time> ParseLocal(std::string_view text, absl::TimeZone zone)
   return std::nullopt;
 }
 
+// The time in milliseconds, if `number` looks like one in any unit.
+std::optional<uint64_t> AsUnixMs(uint64_t number) {
+  constexpr uint64_t kFirstSecond = 1'000'000'000;
+  constexpr uint64_t kEndSecond = 4'000'000'000;
+  for (const uint64_t per_second : {1U, 1'000U, 1'000'000U, 1'000'000'000U}) {
+    const uint64_t seconds = number / per_second;
+    if (seconds < kFirstSecond || seconds >= kEndSecond) continue;
+    return per_second == 1 ? number * 1'000 : number / (per_second / 1'000);
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
-StartAt StartPosition::In(const PartitionInfo& partition) const {
-  if (last == 0) return at;
-  const uint64_t first = base::FirstOfLastOffsets(last, partition.high_watermark, partition.gaps);
-  return StartAt::Offset(std::max(first, partition.log_start));
+bool LooksLikeUnixTime(uint64_t number) { return AsUnixMs(number).has_value(); }
+
+std::string UnixTimeAdvice(uint64_t number) {
+  const std::optional<uint64_t> ms = AsUnixMs(number);
+  if (!ms) return "";
+  return base::StrCat("; a number alone is an offset, so write the Unix time as ", *ms, "ms");
 }
 
 absl::StatusOr<StartPosition> ParseStartAt(std::string_view flag, std::string_view text,

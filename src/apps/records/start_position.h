@@ -7,7 +7,6 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "cairn/admin.h"
 #include "cairn/consumer.h"
 
 namespace cairn::apps {
@@ -17,9 +16,6 @@ struct StartPosition {
   uint64_t last = 0;  // if not 0: so many records before the end of each partition, instead of `at`
   // How a time without a zone was understood, to be told; "" for everything else.
   std::string note;
-
-  // Where to start in one partition.
-  StartAt In(const PartitionInfo& partition) const;
 };
 
 // "earliest"; "latest"; an offset ("42"); the last records of each partition ("-10"); so long ago
@@ -29,5 +25,12 @@ struct StartPosition {
 // the text and these forms.
 absl::StatusOr<StartPosition> ParseStartAt(std::string_view flag, std::string_view text,
                                            absl::Time now, absl::TimeZone zone);
+
+// Whether `number` is a time from 2001 to 2096 in seconds, milliseconds, microseconds or
+// nanoseconds since the Unix epoch.
+bool LooksLikeUnixTime(uint64_t number);
+
+// Advice for an offset that is beyond a log and LooksLikeUnixTime, beginning with "; ". Else "".
+std::string UnixTimeAdvice(uint64_t number);
 
 }  // namespace cairn::apps

@@ -55,17 +55,18 @@ TEST_F(StartPositionTest, ATimeWithoutAZoneIsThatOfTheMachineAndIsTold) {
 }
 
 TEST_F(StartPositionTest, TheLastRecordsAreCountedInEachPartition) {
-  const StartPosition last = *Parse("-10");
-  EXPECT_EQ(last.last, 10u);
-  EXPECT_EQ(last.In({.log_start = 5, .high_watermark = 100}).value, 90);
-  EXPECT_EQ(last.In({.log_start = 95, .high_watermark = 100}).value, 95);
-  EXPECT_EQ(last.In({.log_start = 0, .high_watermark = 0}).value, 0);
-  EXPECT_EQ(last.In({.high_watermark = 2'003, .gaps = {{100, 2'000}}}).value, 93);
-  EXPECT_EQ(last.In({.high_watermark = 2'010, .gaps = {{100, 2'000}}}).value, 2'000);
-  EXPECT_EQ(last.In({.high_watermark = 4'001, .gaps = {{100, 2'000}, {2'002, 4'000}}}).value, 93);
-  EXPECT_EQ(last.In({.log_start = 500, .high_watermark = 2'003, .gaps = {{100, 2'000}}}).value,
-            500);
-  EXPECT_EQ(Parse("42")->In({.log_start = 95, .high_watermark = 100}).value, 42);
+  EXPECT_EQ(Parse("-10")->last, 10u);
+  EXPECT_EQ(Parse("42")->last, 0u);
+}
+
+TEST_F(StartPositionTest, AUnixTimeIsRecognizedInEachUnit) {
+  for (const uint64_t time : {1'795'341'600ULL, 1'795'341'600'000ULL, 1'795'341'600'000'000ULL,
+                              1'795'341'600'000'000'000ULL}) {
+    EXPECT_THAT(UnixTimeAdvice(time), HasSubstr(" 1795341600000ms")) << time;
+  }
+  for (const uint64_t offset : {0ULL, 999'999'999ULL, 9'999'999'999ULL, 999'999'999'999ULL}) {
+    EXPECT_FALSE(LooksLikeUnixTime(offset)) << offset;
+  }
 }
 
 TEST_F(StartPositionTest, RefusesTheRest) {
