@@ -48,3 +48,5 @@ cairn_script_test(interop/tokens-of-an-oidc-provider
 set_tests_properties(interop/tokens-of-an-oidc-provider PROPERTIES PROCESSORS ${all_slots})
 cairn_script_test(interop/pages-and-tabs-in-the-console
   COMMAND tests/interop/run console_tabs_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium LABELS interop TIMEOUT 300)
+cairn_script_test(interop/records-are-the-same-in-the-console-and-on-every-path
+  COMMAND tests/interop/run records_test.js $<TARGET_FILE:cairn> ${CMAKE_BINARY_DIR}/interop chromium LABELS interop TIMEOUT 300)

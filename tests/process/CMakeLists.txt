@@ -80,3 +80,5 @@ cairn_script_test(harness/conditions-have-their-effects
   COMMAND tests/lib/own_network python3 -B tests/lib/conditions_test.py $<TARGET_FILE:cairn> LABELS process cluster TIMEOUT 600)
 cairn_script_test(process/ordinary-machines-and-node-names
   COMMAND tests/lib/own_network python3 -B tests/process/machines_test.py $<TARGET_FILE:cairn> LABELS process cluster TIMEOUT 600)
+cairn_script_test(process/loads-resume-and-positions-count-records
+  COMMAND tests/lib/own_network python3 -B tests/process/records_test.py $<TARGET_FILE:cairn> LABELS process cluster TIMEOUT 600)

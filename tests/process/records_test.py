@@ -1,0 +1,238 @@
+"""records_test.py CAIRN — loading, positions and following on the command line."""
+
+import base64
+import json
+import os
+import pty
+import re
+import subprocess
+import sys
+import time
+import unittest
+from pathlib import Path
+
+from harness import HTTP, Cairn, Lab, wait_until
+
+CAIRN = os.path.abspath(sys.argv.pop(1))
+TWO_DAYS_MS = 2 * 24 * 3600 * 1000
+
+
+def jsonl(lines):
+    return "".join(json.dumps(line) + "\n" for line in lines)
+
+
+def encoded(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+class WithCluster(unittest.TestCase):
+    nodes = 1
+
+    @classmethod
+    def setUpClass(cls):
+        cls.lab = cls.enterClassContext(Lab(CAIRN))
+        cls.lab.environment["TMPDIR"] = str(cls.lab.directory)
+        cls.cairn = Cairn(cls.lab, cls.__name__.lower(), cls.nodes)
+
+    def topic(self, name, *flags):
+        self.cairn.run("topic", "create", name, *flags)
+        return name
+
+    def records(self, topic, *flags):
+        return [json.loads(line) for line in self.cairn.run("consume", topic, "-o", "json", *flags).splitlines()]
+
+    def values(self, topic, *flags):
+        return self.cairn.run("consume", topic, *flags).split()
+
+
+class LoadTest(WithCluster):
+    def lines(self, count):
+        return [{"key": f"k{number % 50}", "value": str(number)} for number in range(1, count + 1)]
+
+    def failed_load(self, topic, lines, *flags):
+        done = self.cairn.attempt("produce", topic, "--jsonl", "-o", "json", *flags, stdin=jsonl(lines))
+        self.assertEqual(done.returncode, 1, done.stdout)
+        return json.loads(done.stderr)["error"]
+
+    def assert_loaded_once_in_order(self, topic, lines):
+        def by_key(records):
+            return sorted(((one["key"], one["value"]) for one in records), key=lambda pair: pair[0])
+
+        self.assertEqual(by_key(self.records(topic)), by_key(lines))
+
+    def test_a_line_without_a_key_stops_the_load_exactly_there(self):
+        topic, lines = self.topic("keyless", "-p", "3", "--cleanup-policy", "compact"), self.lines(3000)
+        error = self.failed_load(topic, [*lines[:1499], {"value": "1500"}, *lines[1500:]])
+        self.assertIn("line 1500 of the input", error["message"])
+        self.assertEqual((error["reason"], error["metadata"]["skip"]), ("RECORD_WITHOUT_KEY", "1499"))
+        self.cairn.run("produce", topic, "--jsonl", "--skip", "1499", stdin=jsonl(lines))
+        self.assert_loaded_once_in_order(topic, lines)
+
+    def test_a_load_that_the_node_rejects_resumes_without_loss_or_repetition(self):
+        for partitions, bad, flags in ((1, 1500, ()), (3, 1500, ()), (3, 1, ()), (3, 700, ("--codec", "zstd"))):
+            with self.subTest(partitions=partitions, bad=bad):
+                topic, lines = self.topic(f"future-{partitions}-{bad}", "-p", str(partitions)), self.lines(3000)
+                wrong = [dict(line) for line in lines]
+                wrong[bad - 1]["timestamp_ms"] = int(time.time() * 1000) + TWO_DAYS_MS
+                error = self.failed_load(topic, wrong, "--batch-bytes", "1024", *flags)
+                advice = error["metadata"]
+                self.assertEqual(advice["line"], str(bad))
+                self.assertNotIn("uncertain_records", advice)
+
+                if "unstored_file" in advice:
+                    self.assertGreater(partitions, 1)
+                    saved = [json.loads(line) for line in Path(advice["unstored_file"]).read_text().splitlines()]
+                    del saved[int(re.search(rf"line {bad} is line (\d+)", error["message"])[1]) - 1]["timestamp_ms"]
+                    self.cairn.run("produce", topic, "--jsonl", stdin=jsonl(saved))
+                self.cairn.run("produce", topic, "--jsonl", "--skip", advice["skip"], stdin=jsonl(lines))
+                self.assert_loaded_once_in_order(topic, lines)
+
+    def test_partitions_are_kept_or_the_command_says_so(self):
+        lines = [{"partition": number % 3, "key": "same", "value": str(number)} for number in range(6)]
+        done = self.cairn.attempt("produce", self.topic("moved", "-p", "3"), "--jsonl", stdin=jsonl(lines))
+        self.assertRegex(done.stderr, "4 records are in another partition.*--keep-partitions")
+
+        keep = ("produce", self.topic("kept", "-p", "3"), "--jsonl", "--keep-partitions")
+        self.assertEqual(self.cairn.attempt(*keep, stdin=jsonl(lines)).stderr, "")
+        self.assertEqual(self.values("kept"), ["0", "3", "1", "4", "2", "5"])
+        self.cairn.fails(*keep, stdin='{"partition": 3}', saying="line 1 .*partitions 0 to 2, not 3")
+        self.cairn.fails(*keep, stdin='{"value": "v"}', saying="line 1 .*requires a partition")
+
+
+class PositionTest(WithCluster):
+    nodes = 2  # with one replica, so that the node that counts lacks some partitions
+
+    def transact(self, topic, partition, values, *, commit):
+        producer = self.cairn.call_until_ok("cairn.v1.Transactions/InitProducer", {"id": topic})["producer"]
+        batch = {"topic": topic, "partition": partition, "records": [{"value": encoded(one)} for one in values]}
+        session = {"id": topic, "producer": producer}
+        self.cairn.call_until_ok("cairn.v1.Transactions/WriteRecords", session | {"batches": [batch]})
+        self.cairn.call_until_ok("cairn.v1.Transactions/EndTransaction", session | {"commit": commit})
+
+    def test_the_last_records_are_those_that_a_reader_sees(self):
+        topic = self.topic("payments", "-p", "2", "-r", "1")
+        for partition in (0, 1):
+            for number in range(3):
+                self.transact(topic, partition, [f"{number}a", f"{number}b"], commit=True)
+                self.transact(topic, partition, ["aborted"] * 5, commit=False)
+        wait_until(lambda: self.cairn.ends(topic) == [27, 27], "all markers are written")
+
+        last = ["1b", "2a", "2b"] * 2
+        self.assertEqual(self.values(topic, "--from", "-3"), last)
+        self.assertEqual(len(self.values(topic, "--from", "-7")), 12)
+        self.assertEqual(self.values(topic, "--from", "-1", "--isolation", "uncommitted"), ["aborted"] * 2)
+        self.cairn.run_until_ok("group", "reset", "tail", "--topic", topic, "--to", "-3")
+        self.assertEqual(sorted(self.values(topic, "--group", "tail")), sorted(last))
+        self.cairn.run("topic", "delete-records", topic, "--before", "-3")
+        wait_until(lambda: self.values(topic) == last, "only the last records are left")
+
+    def test_a_reset_reports_both_offsets_and_refuses_a_unix_time(self):
+        self.cairn.run("produce", self.topic("orders", "-r", "1"), stdin="x\n" * 100)
+        reset = ("group", "reset", "billing", "--topic", "orders", "--to")
+        self.cairn.run_until_ok(*reset, "10")
+        for number in ("1795341600", "1795341600000"):
+            refused = self.cairn.attempt(*reset, number)
+            self.assertEqual(refused.returncode, 2)
+            self.assertIn("1795341600000ms", refused.stderr)
+
+        clamped = self.cairn.attempt(*reset, "500", "--dry-run")
+        self.assertEqual(clamped.stdout, "orders/0 would resume at 100 (previous offset: 10)\n")
+        self.assertIn("offset 500 is beyond the end of orders/0", clamped.stderr)
+        (row,) = self.cairn.json(*reset, "500")["partitions"]
+        self.assertEqual((row["previous_offset"], row["offset"], row["clamped"]), (10, 100, True))
+
+    def test_an_offset_within_the_log_is_accepted_however_large(self):
+        request = {"name": "restored", "replicationFactor": 1, "firstOffsets": ["1795341600"]}
+        self.cairn.call_until_ok("cairn.v1.Admin/CreateTopic", request)
+        self.cairn.run("produce", "restored", stdin="a\nb\n")
+        self.cairn.run_until_ok("group", "reset", "large", "--topic", "restored", "--to", "1795341601")
+        self.assertEqual(self.values("restored", "--group", "large"), ["b"])
+
+    def test_an_offset_that_a_partition_lacks_fails_before_any_output(self):
+        self.cairn.run("produce", self.topic("uneven", "-p", "2", "-r", "1"), "-p", "0", stdin="x\n" * 60)
+        for flags in ((), ("--follow",)):
+            done = self.cairn.attempt("consume", "uneven", "--from", "50", *flags)
+            self.assertEqual((done.returncode, done.stdout), (1, ""))
+            self.assertIn("partition 1", done.stderr)
+        self.assertEqual(len(self.values("uneven", "--from", "50", "-p", "0")), 10)
+
+    def test_the_lag_of_a_stopped_consumer_includes_its_uncommitted_partitions(self):
+        topic = self.topic("backlog", "-p", "2", "-r", "1")
+        self.cairn.run("produce", topic, "-p", "0", stdin="x\n" * 3)
+        self.cairn.run_until_ok("consume", topic, "--group", "stopped")
+        self.cairn.run_until_ok("group", "reset", "manual", "--topic", f"{topic}:0", "--to", "0")
+        self.cairn.run("produce", topic, "-p", "1", stdin="x\n" * 40)
+
+        def get(node, path):
+            return HTTP.open(f"http://{node.address}{path}").read().decode()
+
+        for group, lags in (("stopped", [0, 40]), ("manual", [3])):
+            described = self.cairn.json("group", "describe", group)
+            shown = json.loads(get(self.cairn.nodes[0], f"/groups.json?group={group}"))
+            metrics = "".join(get(node, "/metrics") for node in self.cairn.nodes)
+            self.assertEqual([row["lag"] for row in described["partitions"]], lags)
+            self.assertEqual([row["lag"] for row in shown["partitions"]], lags)
+            samples = re.findall(rf'^cairn_group_lag_records{{group="{group}".*}} (\d+)$', metrics, re.MULTILINE)
+            self.assertEqual(list(map(int, samples)), lags)
+
+
+class ReadingTest(WithCluster):
+    def follow(self, topic, *flags):
+        """Returns the process, and a function that returns the partitions and values that it has printed."""
+        path = self.lab.directory / f"{topic}.out"
+        with path.open("wb") as out:
+            process = subprocess.Popen(self.cairn.command("consume", topic, "-f", "-o", "json", *flags), stdout=out)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+
+        def printed():
+            lines = map(json.loads, path.read_text().split("\n")[:-1])
+            return [(line.get("partition", 0), line["value"]) for line in lines]
+
+        return process, printed
+
+    def test_following_reads_an_added_partition_from_its_start(self):
+        self.cairn.run("produce", self.topic("growing"), stdin="old\nlast\n")
+        _, printed = self.follow("growing", "--from", "-1")
+        wait_until(printed, "it follows")
+        self.cairn.run("topic", "alter", "growing", "--partitions", "3")
+        self.cairn.run("produce", "growing", "-p", "2", stdin="a\nb\n")
+        wait_until(lambda: len(printed()) >= 3, "it reads the new partition")
+        self.assertEqual(printed(), [(0, "last"), (2, "a"), (2, "b")])
+
+    def test_following_reads_more_partitions_than_a_connection_has_streams(self):
+        count = 1100
+        self.cairn.run("topic", "create", "wide", "-p", str(count), "--timeout", "300")
+        process, printed = self.follow("wide", "--timeout", "300")
+        expected = []
+        for value, step in (("first", 1), ("second", 7), ("third", count - 1)):
+            lines = [{"partition": number, "value": value} for number in range(0, count, step)]
+            # A producer also has a stream for each partition.
+            for first in range(0, len(lines), 500):
+                self.cairn.run("produce", "wide", "--jsonl", "--keep-partitions", stdin=jsonl(lines[first:][:500]))
+            expected += [(line["partition"], value) for line in lines]
+            wait_until(lambda total=len(expected): len(printed()) >= total, f"it has read the {value} records")
+        self.assertEqual(sorted(printed(), key=lambda one: one[0]), sorted(expected, key=lambda one: one[0]))
+        process.terminate()
+        self.assertEqual(process.wait(), 0)
+
+    def test_following_ends_when_each_partition_has_reached_until(self):
+        for partition in ("0", "1"):
+            self.cairn.attempt("topic", "create", "bounded", "-p", "2")
+            self.cairn.run("produce", "bounded", "-p", partition, stdin="a\nb\nc\n")
+        self.assertEqual(sorted(self.values("bounded", "-f", "--until", "2")), ["a", "a", "b", "b"])
+
+    def test_a_record_cannot_steer_a_terminal(self):
+        record = "k\x1b[2J:\x1b]0;title\x07\u009b ü\n"
+        self.cairn.run("produce", self.topic("hostile"), "--key-separator", ":", stdin=record)
+        self.assertEqual(self.cairn.run("consume", "hostile", "--key-separator", ":"), record)
+        for flags in ((), ("--format", "raw"), ("--group", "terminal"), ("-f",)):
+            ours, theirs = pty.openpty()
+            words = self.cairn.command("consume", "hostile", "--key-separator", ":", "-n", "1", *flags)
+            subprocess.run(words, stdout=theirs, check=True)
+            self.assertEqual(os.read(ours, 4096).decode().strip(), r"k\u001b[2J:\u001b]0;title\u0007\u009b ü")
+            os.close(ours)
+            os.close(theirs)
+
+
+unittest.main()
