@@ -156,7 +156,7 @@ const writers = {
     await loadLines(topic, line, ...(isPlaced ? ["--partition", String(partition)] : []));
   },
   async console(topic, { key, value, header, partition, isPlaced }) {
-    await page.click("#produce");
+    await page.locator("#topic-actions").getByText("Produce…").click();
     const dialog = page.getByRole("dialog");
     await dialog.locator("[name=key]").fill(key?.toString() ?? "");
     if (value === null) await dialog.getByLabel("Tombstone").check();
@@ -311,6 +311,7 @@ test("a reset shows the old offset, and does not take a Unix time for an offset"
   await page.getByRole("button", { name: "Reset offsets…" }).click();
   const dialog = page.getByRole("dialog");
   await dialog.locator("[name=to]").selectOption("offset");
+  await dialog.locator("[name=partition]").fill("0");
   await dialog.locator("[name=offset]").fill("50");
   await dialog.getByText("will resume at offset 3. It is at 1 now. Offset 50 is beyond its end.").waitFor();
   await page.shot("reset-clamped");

@@ -211,7 +211,7 @@ class ReadingTest(WithCluster):
             for first in range(0, len(lines), 500):
                 self.cairn.run("produce", "wide", "--jsonl", "--keep-partitions", stdin=jsonl(lines[first:][:500]))
             expected += [(line["partition"], value) for line in lines]
-            wait_until(lambda total=len(expected): len(printed()) >= total, f"it has read the {value} records")
+            wait_until(lambda wanted=expected: len(printed()) >= len(wanted), f"it has read the {value} records")
         self.assertEqual(sorted(printed(), key=lambda one: one[0]), sorted(expected, key=lambda one: one[0]))
         process.terminate()
         self.assertEqual(process.wait(), 0)
