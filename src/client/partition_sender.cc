@@ -239,6 +239,7 @@ void PartitionSender::OnResponse(const logapi::v1::ProduceResponse& response) {
       Acknowledge(response.offset());
     }
     EndDrainIfAnswered();
+    if (!keeps_stream_ && stream_state_ == StreamState::kOpen) stream_state_ = StreamState::kMoving;
     MoveIfAnswered();
   }
   // First let the next request go, then tell the application: its callbacks may take a while.
@@ -272,6 +273,7 @@ void PartitionSender::OnClosed(absl::Status status) {
       context_.client->impl().brokers().Failed(stream_address_, context_.options.topic, partition_,
                                                status);
     }
+    if (keeps_stream_) context_.ReleaseStream(stream_address_);
     stream_ = nullptr;
     write_busy_ = false;
     writing_.reset();
@@ -329,6 +331,7 @@ BatchPtr PartitionSender::NextToWrite() {
         context_.client->impl().brokers().Leader(context_.options.topic, partition_);
     stream_address_ = broker.address;
     stream_stored_ = false;
+    keeps_stream_ = context_.TryKeepStream(stream_address_);
     stream_state_ = StreamState::kOpen;
     stream_ = ProduceStream::Start(broker.channel, *this, context_.open_calls);
   }

@@ -81,7 +81,7 @@ class PartitionSender final : public ProduceStream::Handler {
   enum class StreamState : uint8_t {
     kNone,      // the next batch opens one
     kOpen,      // batches are written to it
-    kMoving,    // another node leads: it ends when all that it was sent is answered
+    kMoving,    // another node leads, or it is not kept: it ends when all is answered
     kMoved,     // cancelled for that
     kOverdue,   // cancelled to fail batches whose time is up
     kFinished,  // half-closed
@@ -142,6 +142,7 @@ class PartitionSender final : public ProduceStream::Handler {
   StreamState stream_state_ CAIRN_GUARDED_BY(mutex_) = StreamState::kNone;
   std::string stream_address_ CAIRN_GUARDED_BY(mutex_);
   bool stream_stored_ CAIRN_GUARDED_BY(mutex_) = false;  // something, so its broker works
+  bool keeps_stream_ CAIRN_GUARDED_BY(mutex_) = false;   // otherwise it makes room for others
   bool write_busy_ CAIRN_GUARDED_BY(mutex_) = false;
   BatchPtr writing_ CAIRN_GUARDED_BY(mutex_);  // kept until gRPC lets go of its request
 

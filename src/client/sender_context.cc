@@ -1,6 +1,26 @@
 #include "client/sender_context.h"
 
 namespace cairn::client {
+namespace {
+
+// A connection has room for 1,024 calls. Further ones wait until a call ends, so the streams of the
+// other partitions take turns in the rest of that room.
+constexpr size_t kMaxKeptStreams = 896;
+
+}  // namespace
+
+bool SenderContext::TryKeepStream(const std::string& address) {
+  const base::MutexLock lock(streams_mutex);
+  size_t& kept = kept_streams[address];
+  if (kept == kMaxKeptStreams) return false;
+  ++kept;
+  return true;
+}
+
+void SenderContext::ReleaseStream(const std::string& address) {
+  const base::MutexLock lock(streams_mutex);
+  --kept_streams[address];
+}
 
 void SenderContext::WakeTimerBy(SteadyTime when) {
   if (when >= timer_wakes_at.load()) return;

@@ -3,7 +3,9 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -47,6 +49,13 @@ struct SenderContext {
   base::Mutex settled_mutex;
   base::CondVar settled;  // a batch was delivered, or a stream closed
   absl::Status first_failure CAIRN_GUARDED_BY(settled_mutex);  // since the last Flush
+
+  base::Mutex streams_mutex;  // no other one is taken inside it
+  std::map<std::string, size_t> kept_streams CAIRN_GUARDED_BY(streams_mutex);  // by address
+
+  // Whether one more stream to this node may stay open while it is idle. Release it at its end.
+  bool TryKeepStream(const std::string& address);
+  void ReleaseStream(const std::string& address);
 
   // Makes the timer thread look again by `when`. Cheap when it would anyway.
   void WakeTimerBy(SteadyTime when);

@@ -200,16 +200,14 @@ class ReadingTest(WithCluster):
         wait_until(lambda: len(printed()) >= 3, "it reads the new partition")
         self.assertEqual(printed(), [(0, "last"), (2, "a"), (2, "b")])
 
-    def test_following_reads_more_partitions_than_a_connection_has_streams(self):
+    def test_loading_and_following_reach_more_partitions_than_a_connection_has_streams(self):
         count = 1100
         self.cairn.run("topic", "create", "wide", "-p", str(count), "--timeout", "300")
         process, printed = self.follow("wide", "--timeout", "300")
         expected = []
         for value, step in (("first", 1), ("second", 7), ("third", count - 1)):
             lines = [{"partition": number, "value": value} for number in range(0, count, step)]
-            # A producer also has a stream for each partition.
-            for first in range(0, len(lines), 500):
-                self.cairn.run("produce", "wide", "--jsonl", "--keep-partitions", stdin=jsonl(lines[first:][:500]))
+            self.cairn.run("produce", "wide", "--jsonl", "--keep-partitions", "--timeout", "300", stdin=jsonl(lines))
             expected += [(line["partition"], value) for line in lines]
             wait_until(lambda wanted=expected: len(printed()) >= len(wanted), f"it has read the {value} records")
         self.assertEqual(sorted(printed(), key=lambda one: one[0]), sorted(expected, key=lambda one: one[0]))

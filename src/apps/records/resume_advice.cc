@@ -88,7 +88,7 @@ std::string AdviceToLoadFile(const FailedLoad& load, const std::string& director
     const auto rejected =
         std::ranges::find(unstored.lines, load.failure.line, &UnstoredLines::Line::position);
     advice += base::StrCat(", where ", part, " ", load.failure.line, " is ", part, " ",
-                           rejected - unstored.lines.begin() + 1, "; correct it there");
+                           rejected - unstored.lines.begin() + 1, "; correct the fault there");
   }
   if (unstored.uncertain > 0) {
     advice +=
