@@ -199,7 +199,7 @@ TEST_F(ProduceTest, RefusesBadRequestsWithAReasonAndStoresNothing) {
 
 TEST_F(ProduceTest, NamesUnknownTopicsAndPartitions) {
   EXPECT_EQ(Reason(ProduceValue("x", "nowhere").status()), base::reason::kUnknownTopic);
-  for (const int32_t partition : {1, -1, std::numeric_limits<int32_t>::max()}) {
+  for (const int32_t partition : {1, -2, std::numeric_limits<int32_t>::max()}) {
     ProduceRequest request;
     request.mutable_record()->set_value("x");
     request.set_partition(partition);

@@ -149,8 +149,9 @@ TEST_F(GroupsTest, MembersGoOnWhereTheGroupHasStopped) {
   const auto left = GroupAdmin(client_).DescribeGroup("billing");
   ASSERT_TRUE(left.ok()) << left.status();
   EXPECT_EQ(left->state, "Empty") << "who leaves is gone at once";
-  ASSERT_THAT(left->partitions, SizeIs(1));
-  EXPECT_EQ(left->partitions[0].committed, 7);
+  ASSERT_THAT(left->partitions, SizeIs(4)) << "uncommitted partitions stay in the lag";
+  EXPECT_EQ(left->partitions[1].committed, std::nullopt);
+  EXPECT_EQ(left->partitions[2].committed, 7);
 
   Member two(channel_);
   two.AwaitPartitions(4);
