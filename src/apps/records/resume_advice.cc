@@ -45,7 +45,7 @@ absl::StatusOr<std::string> SaveUnstored(const FailedLoad& load, const std::stri
   std::string path = directory + "/cairn-unstored-XXXXXX";
   const int fd = mkstemp(path.data());
   if (fd < 0) return absl::ErrnoToStatus(errno, "cannot create a file in " + directory);
-  const absl::Status written = WriteUnstored(load, fd);
+  absl::Status written = WriteUnstored(load, fd);
   close(fd);
   if (written.ok()) return path;
   unlink(path.c_str());
