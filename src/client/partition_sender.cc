@@ -8,6 +8,7 @@
 #include "base/error_info.h"
 #include "base/outcome.h"
 #include "base/strings.h"
+#include "cairn/error.h"
 #include "client/log.h"
 #include "log/v1/log.pb.h"
 
@@ -238,6 +239,7 @@ void PartitionSender::OnResponse(const logapi::v1::ProduceResponse& response) {
       Acknowledge(response.offset());
     }
     EndDrainIfAnswered();
+    if (!keeps_stream_ && stream_state_ == StreamState::kOpen) stream_state_ = StreamState::kMoving;
     MoveIfAnswered();
   }
   // First let the next request go, then tell the application: its callbacks may take a while.
@@ -271,6 +273,7 @@ void PartitionSender::OnClosed(absl::Status status) {
       context_.client->impl().brokers().Failed(stream_address_, context_.options.topic, partition_,
                                                status);
     }
+    if (keeps_stream_) context_.ReleaseStream(stream_address_);
     stream_ = nullptr;
     write_busy_ = false;
     writing_.reset();
@@ -328,6 +331,7 @@ BatchPtr PartitionSender::NextToWrite() {
         context_.client->impl().brokers().Leader(context_.options.topic, partition_);
     stream_address_ = broker.address;
     stream_stored_ = false;
+    keeps_stream_ = context_.TryKeepStream(stream_address_);
     stream_state_ = StreamState::kOpen;
     stream_ = ProduceStream::Start(broker.channel, *this, context_.open_calls);
   }
@@ -419,6 +423,14 @@ void PartitionSender::Fail(BatchPtr batch, const absl::Status& why) {
   if (context_.options.stop_at_failure && mode_ != Mode::kClosed) {
     const absl::Status behind = absl::AbortedError(
         base::StrCat("an earlier record failed: ", base::StdView(why.message())));
+    // The broker stores nothing after a gap in the sequence, even what is already under way.
+    if (OutcomeOf(failure) == Outcome::kNotStored) {
+      sent_ = 0;
+      for (const BatchPtr& later : queue_) {
+        later->may_be_stored = false;
+        later->tries = 0;
+      }
+    }
     over_.Add(std::move(batch), std::move(failure), 0);
     Close(behind, behind);
   } else {
