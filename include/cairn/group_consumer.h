@@ -41,7 +41,8 @@ struct GroupConsumerOptions {
   // How often what is done is committed, by Next. 0: only by Commit.
   int64_t auto_commit_ms = 5'000;
   // Where to begin in partitions of which the group has committed nothing, or of which what it has
-  // committed is deleted. Not an offset.
+  // committed is deleted. Not an offset. With Latest, a partition that is added after the consumer
+  // was created is read from its first record.
   StartAt start = {};
   // End when all is read that was committed to the log when the partitions became the consumer's.
   bool stop_at_end = false;

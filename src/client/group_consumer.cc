@@ -36,9 +36,11 @@ constexpr milliseconds kLeaveTimeout(5'000);
 
 class GroupConsumer::Impl final : public client::GroupPositions {
  public:
-  Impl(std::shared_ptr<Client> client, GroupConsumerOptions options)
+  // `topics` are those of `options`, as they are now.
+  Impl(std::shared_ptr<Client> client, GroupConsumerOptions options, std::vector<TopicInfo> topics)
       : client_(std::move(client)),
         options_(std::move(options)),
+        first_topics_(std::move(topics)),
         next_commit_(Clock::now() + milliseconds(options_.auto_commit_ms)),
         membership_(client_, options_, [this] { bell_.Ring(); }) {}
 
@@ -218,7 +220,7 @@ class GroupConsumer::Impl final : public client::GroupPositions {
       const bool goes_on =
           reading.reader != nullptr && same_topic && (resumed || reading.done == place.offset);
       if (!goes_on) {
-        const StartAt start = created_again ? StartAt::Earliest() : options_.start;
+        const StartAt start = created_again ? StartAt::Earliest() : StartIn(key, place);
         CAIRN_ASSIGN_OR_RETURN(reading,
                                Open(key, OwnPlace(key, place), start, assigned.size(), ranges));
       }
@@ -227,6 +229,17 @@ class GroupConsumer::Impl final : public client::GroupPositions {
     }
     is_assigned_ = true;
     return absl::OkStatus();
+  }
+
+  // All records of a partition that is younger than this consumer are new to it.
+  StartAt StartIn(const PartitionKey& key, const client::GroupPlace& place) const {
+    const auto first = std::ranges::find(first_topics_, key.first, &TopicInfo::name);
+    if (options_.start.kind != StartAt::Kind::kLatest || first == first_topics_.end()) {
+      return options_.start;
+    }
+    const bool is_other_topic = !place.topic_id.empty() && place.topic_id != first->id;
+    const bool is_younger = is_other_topic || key.second >= first->partition_count;
+    return is_younger ? StartAt::Earliest() : options_.start;
   }
 
   // What the application has stored goes before what the group has.
@@ -381,6 +394,7 @@ class GroupConsumer::Impl final : public client::GroupPositions {
 
   const std::shared_ptr<Client> client_;  // shared with the rest of the program
   const GroupConsumerOptions options_;
+  const std::vector<TopicInfo> first_topics_;
   client::Bell bell_;
   absl::Status status_;
   std::map<PartitionKey, Reading> readings_;
@@ -421,11 +435,12 @@ absl::StatusOr<std::unique_ptr<GroupConsumer>> GroupConsumer::Create(std::shared
   }
   CAIRN_RETURN_IF_ERROR(CheckMs("session_ms", options.session_ms, 6'000));
   CAIRN_RETURN_IF_ERROR(CheckMs("rebalance_ms", options.rebalance_ms, 1));
+  std::vector<TopicInfo> topics;
   for (const std::string& topic : options.topics) {
-    CAIRN_RETURN_IF_ERROR(Admin(client).DescribeTopic(topic).status());
+    CAIRN_ASSIGN_OR_RETURN(topics.emplace_back(), Admin(client).DescribeTopic(topic));
   }
-  return std::unique_ptr<GroupConsumer>(
-      new GroupConsumer(std::make_unique<Impl>(std::move(client), std::move(options))));
+  return std::unique_ptr<GroupConsumer>(new GroupConsumer(
+      std::make_unique<Impl>(std::move(client), std::move(options), std::move(topics))));
 }
 
 GroupConsumer::GroupConsumer(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}

@@ -223,6 +223,18 @@ TEST_F(GroupConsumerTest, AMemberCommitsBeforeEachRebalance) {
   EXPECT_THAT(SeenBy(readers), Each(testing::Pair(testing::_, 1)));
 }
 
+TEST_F(GroupConsumerTest, AMemberThatBeginsAtTheEndReadsAnAddedPartitionWhole) {
+  const auto consumer = Join(client_, {.topics = {"single"}, .start = StartAt::Latest()});
+  ASSERT_TRUE(Admin(client_).AddPartitions("single", 2).ok());
+  ProduceNumbers(client_, "single", 0, 100);
+
+  GroupRecord record;
+  do {
+    ASSERT_EQ(consumer->Next(record, kLongMs), Result::kRecord) << consumer->status();
+  } while (record.partition != 1);
+  EXPECT_EQ(record.offset, 0u);
+}
+
 TEST_F(GroupConsumerTest, WhatCannotBeIsSaid) {
   GroupRecord record;
   const auto unknown = GroupConsumer::Create(client_, {.group = "g", .topics = {"orderz"}});
