@@ -58,8 +58,14 @@ def all_protocols_and_nodes_are_listed(lab):
     assert (billing["client_id"], billing["groups"]) == ("billing", ["billing"]), billing
     assert billing["connections"] > 1, billing
     assert "APPLICATION" in cairn.run("top", "--interval", "100ms")
+    series = 'cairn_zone_bytes_total{kind="producer",from_zone="zone-0",to_zone="zone-2",path="cross"}'
+    assert series in cairn.nodes[2].get("/metrics")
     web.close()
     wait_until(lambda: not listed(cairn, "--software", "shop"), "a closed connection is forgotten")
+
+    assert listed(cairn, "--software", "RdKafka")
+    misspelt = cairn.attempt("topic", "alter", "orders", "--config", "cairn.leader.racks=zone-1,zone-x")
+    assert misspelt.stderr.count("no node is in the rack") == 1, misspelt
 
     print("== a client's texts stay text")
     with connect_as(cairn.ports[1], b"evil\x1b[2J\n\xff"):

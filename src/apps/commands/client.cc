@@ -81,6 +81,15 @@ std::string UsesText(const ListedClient& client) {
   return client.has_more_names() ? text + " and more" : text;
 }
 
+// One client's long text must not widen the whole table. JSON has all of it.
+std::string Shortened(std::string text) {
+  constexpr size_t kMaxCellBytes = 80;
+  if (text.size() <= kMaxCellBytes) return text;
+  size_t end = kMaxCellBytes;
+  while ((static_cast<unsigned char>(text[end]) & 0xC0) == 0x80) --end;  // within a character
+  return text.substr(0, end) + "...";
+}
+
 std::string AgeText(int64_t ms) {
   const int64_t seconds = ms / 1000;
   if (seconds < 120) return base::StrCat(seconds, "s");
@@ -113,7 +122,10 @@ std::string ClientTableText(const v1::ListClientsResponse& response, const NodeN
                            HumanBytes(client.sent_bytes_per_second()),
                            HumanBytes(client.cross_zone_bytes_per_second()), ThrottledText(client),
                            UsesText(client)});
-    for (std::string& cell : row) cell = cell.empty() ? "-" : OneLine(cell);
+    for (std::string& cell : row) {
+      if (&cell != &row.back()) cell = Shortened(cell);
+      cell = cell.empty() ? "-" : OneLine(cell);
+    }
   }
   return AlignedTable(rows);
 }
@@ -133,6 +145,9 @@ absl::Status ListClients(const ClientListFlags& flags) {
     std::cout << base::DumpJson(ClientListJson(response, flags.by_application)) << '\n';
   } else {
     std::cout << ClientTableText(response, nodes, flags.by_application);
+  }
+  if (!flags.group.empty()) {
+    std::cerr << "Kafka consumers fetch over other connections. --client-id lists those, too.\n";
   }
   if (response.only_own()) {
     std::cerr << "Only your own connections are listed. Others require describe on the cluster.\n";

@@ -19,6 +19,7 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/leader_racks.h"
 #include "broker/replication_warning.h"
 #include "broker/topic_setting_table.h"
 #include "cairn/admin.h"
@@ -242,9 +243,25 @@ void WarnOfShortRetention(const TopicFlags& flags) {
             << "d\n";
 }
 
+// The cluster accepts any rack, because its nodes may come later.
+void WarnOfUnknownRacks(Admin& admin, const TopicFlags& flags) {
+  const auto& configs = flags.topic.settings.kafka_configs;
+  const auto racks = configs.find(std::string(broker::kLeaderRacksConfig));
+  if (racks == configs.end()) return;
+  const auto cluster = admin.DescribeCluster();
+  if (!cluster.ok()) return;  // the user may not see the nodes
+
+  for (const std::string_view rack : base::ItemsOf(racks->second, ",")) {
+    const auto is_in_rack = [rack](const auto& node) { return node.rack == rack; };
+    if (std::ranges::any_of(cluster->nodes, is_in_rack)) continue;
+    std::cerr << "warning: no node is in the rack \"" << rack << "\", so it gets no leader\n";
+  }
+}
+
 // Tries every name while the cluster answers, and returns the first error.
 absl::Status CreateTopics(Admin& admin, const TopicFlags& flags) {
   WarnOfShortRetention(flags);
+  WarnOfUnknownRacks(admin, flags);
   absl::Status result;
   NewTopic topic = flags.topic;
   for (const std::string& name : flags.names) {
@@ -353,6 +370,7 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
       *topic, chosen, "alter", "Change a topic's settings",
       [](Admin& admin, const TopicFlags& flags) {
         WarnOfShortRetention(flags);
+        WarnOfUnknownRacks(admin, flags);
         const auto altered = admin.AlterTopic(flags.topic.name, flags.topic.settings,
                                               flags.replication_factor, flags.partition_count);
         return PrintOr(flags.replication_factor ? WarnOfTwoReplicas(altered) : altered,

@@ -4,7 +4,7 @@ import { byId, formById, setText } from "./dom.js";
 import { bytes, count, kNothing, plural, short, span } from "./format.js";
 import { makeTable } from "./tables.js";
 
-const kMostShown = 200;
+const kMostShown = 100;
 const kKinds = ["replication", "copy", "forwarding", "producer", "consumer", "control"];
 
 /** @typedef {import("./tables.js").Column} Column */

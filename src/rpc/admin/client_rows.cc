@@ -39,7 +39,10 @@ bool CrossesZones(const port::ClientRow& row, const ListingNode& node) {
 
 bool Matches(const Request& request, const ListingNode& node, const port::ClientRow& row) {
   const auto has_part = [](std::string_view text, std::string_view part) {
-    return text.find(part) != std::string_view::npos;
+    const auto lower = [](char one) {
+      return absl::ascii_tolower(static_cast<unsigned char>(one));
+    };
+    return part.empty() || !std::ranges::search(text, part, {}, lower, lower).empty();
   };
   const auto has_name = [](const std::vector<std::string>& names, const std::string& name) {
     return std::ranges::find(names, name) != names.end();
@@ -184,6 +187,7 @@ size_t LimitOf(const Request& request) {
 }  // namespace
 
 std::string_view ApplicationOf(std::string_view client_id) {
+  if (BeginsWithUuid(client_id)) return "";
   for (size_t dash = client_id.find('-'); dash != std::string_view::npos;
        dash = client_id.find('-', dash + 1)) {
     const std::string_view rest = client_id.substr(dash + 1);

@@ -13,6 +13,7 @@ port::ClientRow ReaderIn(std::string zone, std::string client_id, double bytes_p
 }
 
 TEST(ClientRowsTest, AnApplicationIsAClientIdWithoutItsInstance) {
+  EXPECT_EQ(ApplicationOf("550e8400-e29b-41d4-a716-446655440000"), "");
   EXPECT_EQ(ApplicationOf("consumer-billing-12"), "consumer-billing");
   EXPECT_EQ(ApplicationOf("app-0f8fad5b-d9cb-469f-a165-70867728950e-StreamThread-1-consumer"),
             "app");
