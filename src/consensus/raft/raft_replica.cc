@@ -6,16 +6,16 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/debug_check.h"
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "consensus/peer/peer_outbox.h"
+#include "env/ownership.h"
 
 namespace cairn::consensus {
 namespace {
 
-// The pause before the end of the last committed entry is read again.
-constexpr int64_t kPublishPauseNs = 500'000'000;
 // A leader that has been silent for this long has stopped, or was rebuilt.
 constexpr int64_t kConflictSilenceMs = 10'000;
 
@@ -36,6 +36,7 @@ RaftReplica::RaftReplica(Dependencies dependencies, Options options, std::unique
 RaftReplica::~RaftReplica() = default;
 
 void RaftReplica::Start() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   if (dependencies_.heartbeats != nullptr)
     dependencies_.heartbeats->Add(options_.group, weak_from_this());
   StartCore(std::exchange(initial_, {}));
@@ -162,11 +163,12 @@ absl::Status RaftReplica::CheckProposable(size_t batches) const {
       return log::DamagedWithoutLeader(damages.front());  // no replica has taken over
     }
   }
-  CAIRN_RETURN_IF_ERROR(CheckSpace());
+  CAIRN_RETURN_IF_ERROR(space_.Check());
   return core_->CheckProposable(batches);
 }
 
 absl::Status RaftReplica::Propose(std::span<log::Entry> batches) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   CAIRN_RETURN_IF_ERROR(CheckProposable(batches.size()));
   Index last = core_->last_index();
   Offset next = next_offset_;
@@ -183,6 +185,7 @@ absl::Status RaftReplica::Propose(std::span<log::Entry> batches) {
 }
 
 void RaftReplica::ReadBarrier(absl::AnyInvocable<void(absl::Status)> done) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   if (waits_alone_) {
     return dependencies_.loop->Post([done = std::move(done)]() mutable { done(absl::OkStatus()); });
   }
@@ -231,6 +234,7 @@ void RaftReplica::TolerateDamage() {
 }
 
 void RaftReplica::CheckDamage() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   if (!Runs()) return;
   if (!log_->damaged()) tolerates_damage_ = false;
   const bool passive =
@@ -246,6 +250,7 @@ void RaftReplica::CheckDamage() {
 }
 
 void RaftReplica::Receive(NodeId from, Message message) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   // A replica that steps aside still needs messages to hand over its lead.
   if (!Runs() && phase_ != ReplicaPhase::kStepsAside) {
     return decisions().Log({group(), "ignored a message", from, "this replica is not open"});
@@ -265,15 +270,9 @@ void RaftReplica::Receive(NodeId from, Message message) {
     return decisions().Log(
         {group(), "ignored entries", from, "too many entries wait for the disk"});
   }
-  if (append != nullptr && !append->entries.empty()) {
-    backlog_end_ = append->may_wait ? append->entries.back().header.index : Index();
-    backlog_commit_ = append->commit;
-  }
-  if (std::holds_alternative<TimeoutNow>(message)) {
-    handed_over_by_ = from;
-    handed_over_ms_ = NowMs();
-  }
-  if (from == quiesced_by_ && !std::holds_alternative<Probe>(message)) quiesced_by_ = NodeId();
+  if (append != nullptr && !append->entries.empty()) backlog_.NoteMessage(*append);
+  if (std::holds_alternative<TimeoutNow>(message)) slow_disk_.NoteAskedBy(from, NowMs());
+  if (!std::holds_alternative<Probe>(message)) quiescence_.NoteMessageFrom(from);
   // A follower that was left out of the quiescence may be back on a node that sends no heartbeats.
   if (const auto outbox = outboxes_.find(from);
       std::holds_alternative<RequestVote>(message) && outbox != outboxes_.end()) {
@@ -309,11 +308,10 @@ void RaftReplica::Receive(NodeId from, Message message) {
   answer_urgency_ = Urgency::kNow;
   if (leader_commit && Runs() && leader_term == core_->term() && from == core_->leader() &&
       HearsNodeOf(from)) {
-    trusted_leader_ = from;
-    leader_message_ms_ = NowMs();
+    quiescence_.Trust(from, NowMs());
   }
   if (sets_goal && Runs()) PublishCommitted();  // this replica may be there already
-  if (!held_.ok()) OnMessageWhileHeld(leader_commit);
+  if (space_.is_held()) OnMessageWhileHeld(leader_commit);
 }
 
 ReplicaStatus RaftReplica::Status() const {
@@ -346,6 +344,7 @@ ReplicaStatus RaftReplica::Status() const {
 // ---- actions ----
 
 void RaftReplica::Drain(const std::optional<ElectionReasons>& reasons) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   if (recovered_alone()) recovered_alone_ = core_->configuration().voter_count() <= 1;
   if (awaits_lost_entries()) awaits_lost_entries_ = core_->awaits_lost_entries();
   if (core_->conflict()) PublishConflict();
@@ -367,6 +366,15 @@ void RaftReplica::Drain(const std::optional<ElectionReasons>& reasons) {
   }
   if (core_ != nullptr) FollowBeforeTermIsStored();
   if (core_ != nullptr) ArmTimer();
+  CheckInvariants();
+}
+
+// The commit index may be ahead of this disk, and the core's actions may wait for the stable store.
+void RaftReplica::CheckInvariants() const {
+  CAIRN_DCHECK(persisted_ <= stored_last_, "only entries that went to the disk are durable");
+  if (!Runs() || !outputs_.empty()) return;
+  CAIRN_DCHECK(stored_last_ <= core_->last_index(), "the disk gets only entries of the core's log");
+  CAIRN_DCHECK(commit_index_ <= core_->last_index(), "committed entries stay in the log");
 }
 
 // Notes the entries before the disk gets them, because the next proposals and commits need them at
@@ -396,7 +404,7 @@ void RaftReplica::NoteStored(StoreEntries& store) {
     traces_.OnStored(entry, leading, core_->configuration().members().size() - 1);
   }
   if (!leading) owner_.OnAppended(store.entries);
-  if (leading && !store.made_here) sync_race_.NoteAppended(ends_.back().index, NowMs());
+  if (leading && !store.made_here) slow_disk_.NoteAppended(ends_.back().index, NowMs());
 }
 
 bool RaftReplica::NeedsStableWrite(const Action& action) const {
@@ -495,9 +503,8 @@ void RaftReplica::OnStateChanged(const StateChanged& change) {
   if (!leads) {
     serves_.store(false, std::memory_order_release);
     may_read_.store(false, std::memory_order_release);
-    lacks_quorum_space_ = false;
-    stall_ = {};
-    sync_race_.Clear();
+    space_.ForgetQuorum();
+    slow_disk_.Clear();
   }
   const Term old_term = Term(term_.exchange(change.term.value(), std::memory_order_acq_rel));
   const NodeId old = NodeId(leader_.exchange(change.leader.value(), std::memory_order_acq_rel));
@@ -517,115 +524,6 @@ void RaftReplica::OnStateChanged(const StateChanged& change) {
     dependencies_.counters->leader_changes.Add();
   }
   if (old != change.leader || led != leads) owner_.OnLeader(change.leader);
-}
-
-// ---- commit ----
-
-std::optional<Offset> RaftReplica::KnownEndOf(Index index) const {
-  if (!ends_.empty() && index >= ends_.front().index) {
-    return ends_[index - ends_.front().index].end;
-  }
-  if (read_end_ && read_end_->index == index) return read_end_->end;
-  const log::LogStart first = log_->first();
-  return index < first.index ? std::optional(first.offset) : std::nullopt;
-}
-
-// Reads on the reader's executor. The loop may be running on a thread of a client or of the
-// network, and a hung disk must not stop those threads.
-void RaftReplica::ReadEndOf(Index index) {
-  if (std::exchange(reads_end_, true)) return;
-  ReadEntries(index, index + 1, 1,
-              [self = shared_from_this(), epoch = epoch_, index](
-                  const absl::StatusOr<std::vector<log::Entry>>& entries, uint64_t /*cold_bytes*/) {
-                if (epoch != self->epoch_) return;
-                self->reads_end_ = false;
-                if (entries.ok() && !entries->empty()) {
-                  self->read_end_ = {index, entries->front().header.end_offset()};
-                } else if (index == self->committed_here()) {
-                  // Damage is reported by the reads that meet it. Other faults may pass, so try
-                  // again.
-                  if (!absl::IsDataLoss(entries.status())) self->PublishLater();
-                  return;
-                }
-                self->PublishCommitted();
-              });
-}
-
-void RaftReplica::AdvanceCommit(Index index) {
-  commit_index_ = std::max(commit_index_, index);
-  traces_.OnCommitted(index);
-  PublishCommitted();
-  if (is_leader()) TellFollowersOfCommit();
-}
-
-// Readers read the local log, so committed entries are published only when this disk has them.
-void RaftReplica::PublishCommitted() {
-  const Index readable = std::min(commit_index_, persisted_);
-  if (readable.value() == 0 || resetting_) return;
-  if (readable > noted_ && !went_back()) {
-    noted_ = readable;
-    dependencies_.stable->NoteCommitted(options_.group, readable);
-  }
-  const std::optional<Offset> end = KnownEndOf(readable);
-  if (!end) return ReadEndOf(readable);
-  while (!ends_.empty() && ends_.front().index < readable) ends_.pop_front();
-  if (*end > high_watermark_ || !has_published_) {
-    has_published_ = true;
-    high_watermark_ = std::max(high_watermark_, *end);
-    owner_.OnCommitted(high_watermark_);
-  }
-  if (!caught_up_ && HasCaughtUp(readable)) {
-    caught_up_ = true;
-    owner_.OnCaughtUp();
-  }
-  // Each leader begins with an entry of its own term, which follows all committed entries.
-  if (core_ != nullptr && readable == commit_index_ && core_->leader().value() != 0 &&
-      core_->TermAt(readable) == core_->term()) {
-    end_heard_.store(true, std::memory_order_release);
-  }
-  if (core_ != nullptr && core_->may_read() && readable == commit_index_) {
-    may_read_.store(true, std::memory_order_release);
-  }
-  if (core_ != nullptr && core_->own_term_committed() && readable == commit_index_) {
-    serves_.store(true, std::memory_order_release);
-  }
-  for (auto it = reads_.begin(); it != reads_.end();) {
-    if (it->second.index && *it->second.index <= readable) {
-      auto done = std::move(it->second.done);
-      it = reads_.erase(it);
-      done(absl::OkStatus());
-    } else {
-      ++it;
-    }
-  }
-}
-
-bool RaftReplica::HasCaughtUp(Index published) const {
-  if (core_ == nullptr) return false;
-  if (VotesAlone(core_->configuration()) || core_->may_read()) return published == commit_index_;
-  // A new leader knows the commit index only when an entry of its own term is committed.
-  return catch_up_term_ == core_->term() && published >= catch_up_to_ &&
-         core_->TermAt(published) == catch_up_term_;
-}
-
-void RaftReplica::PublishLater() {
-  if (std::exchange(publishes_later_, true)) return;
-  dependencies_.loop->PostAfter(kPublishPauseNs, [self = shared_from_this()] {
-    self->publishes_later_ = false;
-    if (self->Runs()) self->PublishCommitted();
-  });
-}
-
-void RaftReplica::FinishRead(const ReadReady& ready) {
-  const auto it = reads_.find(ready.token);
-  if (it == reads_.end()) return;
-  if (ready.index) {
-    it->second.index = ready.index;
-    return PublishCommitted();
-  }
-  auto done = std::move(it->second.done);
-  reads_.erase(it);
-  done(NotLeader());
 }
 
 }  // namespace cairn::consensus

@@ -33,20 +33,22 @@
 #include "consensus/peer/peer_link.h"
 #include "consensus/raft/append_times.h"
 #include "consensus/raft/election_reasons.h"
+#include "consensus/raft/follower_backlog.h"
 #include "consensus/raft/group_commit.h"
+#include "consensus/raft/quiescence.h"
 #include "consensus/raft/raft_core.h"
 #include "consensus/raft/raft_counters.h"
 #include "consensus/raft/replica.h"
 #include "consensus/raft/replica_phase.h"
 #include "consensus/raft/replica_status.h"
+#include "consensus/raft/slow_disk_watch.h"
+#include "consensus/raft/space_shortage.h"
 #include "consensus/raft/stable_store.h"
-#include "consensus/raft/sync_race.h"
 #include "consensus/raft/write_traces.h"
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/file_system.h"
 #include "env/random.h"
-#include "log/growth_credit.h"
 #include "log/log.h"
 
 namespace cairn::consensus {
@@ -211,11 +213,6 @@ class RaftReplica final : public Replica,
     Index index;
     int64_t appended_ms;
   };
-  struct DelayedStore {
-    StoreEntries store;
-    int64_t due_ns;
-    bool is_backlog;
-  };
 
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
   absl::Status NotLeader() const;
@@ -235,6 +232,8 @@ class RaftReplica final : public Replica,
     if (!decisions().enabled()) return std::nullopt;
     return ElectionReasons(decisions(), options_.group, *core_, event...);
   }
+  // Debug checks of what holds between two events.
+  void CheckInvariants() const;
   // Begins a transfer in the core. With 0, the core chooses the successor.
   absl::Status BeginTransfer(NodeId to, std::string_view reason);
   void NoteStored(StoreEntries& store);
@@ -267,7 +266,6 @@ class RaftReplica final : public Replica,
 
   // ---- raft_replica_backlog.cc ----
   void StoreOrDelay(StoreEntries store);
-  void QueueBacklog(std::vector<log::Entry> entries, int64_t now_ns);
   // Stores what is due by then, and sets a timer for the rest.
   void StoreBacklog(int64_t due_ns);
 
@@ -280,7 +278,6 @@ class RaftReplica final : public Replica,
   // ---- raft_replica_quiescence.cc ----
   // The phase, the role or the members have changed, which quiesced peers must learn.
   void NoteChange();
-  void NoteReliance(NodeId peer);
   void SendWake(NodeId peer);
   void StopRelyingOn(NodeId peer);
   bool HearsNodeOf(NodeId peer) const;
@@ -310,8 +307,6 @@ class RaftReplica final : public Replica,
   int64_t QuorumDelayMs() const;
 
   // ---- raft_replica_space.cc ----
-  // OK unless full disks keep this leader from committing.
-  absl::Status CheckSpace() const;
   uint64_t FreeBytesNeededFor(const std::vector<log::Entry>& entries) const;
   // Keeps work that found no space for a retry, if the group needs this replica for its majority.
   bool Hold(const LogWork& work, const absl::Status& status);
@@ -360,14 +355,7 @@ class RaftReplica final : public Replica,
   uint64_t epoch_ = 0;         // counts the cores; results for an earlier core are ignored
   env::Executor::TimerId timer_ = 0;
   int64_t timer_ms_ = INT64_MAX;  // when it fires
-  bool leads_quiesced_ = false;
-  int64_t woken_ms_ = 0;
-  NodeId quiesced_by_;  // the leader, on a quiesced follower
-  // The leader whose node heartbeats count as its own, and the time of its last message.
-  NodeId trusted_leader_;
-  int64_t leader_message_ms_ = 0;
-  std::vector<NodeId> relying_;  // the peers that need a Wake at the next change
-  std::function<void()> on_wake_;
+  Quiescence quiescence_;
   int failed_elections_ = 0;  // in a row, including the current one
   bool timer_was_late_ = false;
 
@@ -387,29 +375,9 @@ class RaftReplica final : public Replica,
   // pending writes, with the index where each truncates
   base::LazyDeque<std::optional<Index>> taken_;
   bool resetting_ = false;
-  absl::Status held_;          // why pending_ is held; OK while the disk has space
-  int64_t held_heard_ms_ = 0;  // when the leader was last heard while it is held
-  bool retries_held_ = false;
-  bool lacks_quorum_space_ = false;  // of a leader
-  struct Stall {
-    Index commit;
-    std::optional<int64_t> since_ms;  // entries have waited, and `commit` has not moved
-  };
-  Stall stall_;
-
-  // A follower's entries that wait for the bulk budget, and those that came after them.
-  base::LazyDeque<DelayedStore> backlog_;
-  // Of the leader's last message with entries: their end if they may wait, and its commit index.
-  Index backlog_end_;
-  Index backlog_commit_;
-  log::GrowthCredit backlog_credit_;
-  bool awaits_backlog_timer_ = false;
-
-  SyncRace sync_race_;
-  int64_t slow_disk_retry_ms_ = 0;
-  // The last leader that has asked this replica to take over, and when.
-  NodeId handed_over_by_;
-  int64_t handed_over_ms_ = 0;
+  SpaceShortage space_;  // pending_ is the work that it holds
+  FollowerBacklog backlog_;
+  SlowDiskWatch slow_disk_;
 
   Index commit_index_;
   Index noted_;  // the stable store was told that it is committed

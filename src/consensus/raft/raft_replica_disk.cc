@@ -8,6 +8,7 @@
 #include "base/strings.h"
 #include "consensus/raft/core_state.h"
 #include "consensus/raft/raft_replica.h"
+#include "env/ownership.h"
 #include "log/entry_run.h"
 
 namespace cairn::consensus {
@@ -136,7 +137,7 @@ void RaftReplica::CheckOffsets(NodeId from, const Message& message) {
 }
 
 void RaftReplica::Reset(const ResetLog& reset) {
-  backlog_.clear();
+  backlog_.Clear();
   if (!Writes()) {
     persisted_ = Index();  // as in Store
     return;
@@ -167,6 +168,7 @@ void RaftReplica::ScheduleDisk() {
 }
 
 LogWork RaftReplica::TakePending() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   scheduled_ = false;
   if (pending_.empty()) {
     FinishStop();
@@ -182,13 +184,14 @@ LogWork RaftReplica::TakePending() {
 }
 
 void RaftReplica::OnPersisted(const LogWork& work, const absl::Status& status) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   taken_.pop_front();
   if (!Writes()) {
     // Closed meanwhile; what the disk has is found when the log is opened again.
   } else if (!status.ok()) {
     if (!Hold(work, status)) OnDiskError(status);
   } else {
-    held_ = absl::OkStatus();
+    space_.Release().IgnoreError();  // the disk has space again
     if (work.reset) {
       resetting_ = false;
       persisted_ = work.reset->index - 1;
@@ -225,6 +228,7 @@ void RaftReplica::OnLogFailed(const absl::Status& why) {
 }
 
 void RaftReplica::Enter(ReplicaPhase phase) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   CAIRN_CHECK(MayFollow(phase_, phase), "a replica's phases follow their table");
   phase_ = phase;
   NoteChange();
@@ -240,15 +244,13 @@ void RaftReplica::LetGo(ReplicaPhase phase, const absl::Status& why) {
   outputs_.clear();
   stable_write_ = false;
   pending_ = {};
-  backlog_.clear();
-  sync_race_.Clear();
+  backlog_.Clear();
+  slow_disk_.Clear();
   CloseOutboxes();
   is_leader_.store(false, std::memory_order_release);
   serves_.store(false, std::memory_order_release);
   may_read_.store(false, std::memory_order_release);
-  held_ = absl::OkStatus();
-  lacks_quorum_space_ = false;
-  stall_ = {};
+  space_.Clear();
   if (phase != ReplicaPhase::kFull) waits_alone_.store(false, std::memory_order_release);
   closed_.store(phase == ReplicaPhase::kClosed, std::memory_order_release);
   // Who votes alone leads again as soon as there is space, and knows meanwhile where its log ends.
@@ -455,6 +457,7 @@ bool RaftReplica::MayUseLog() const {
 }
 
 void RaftReplica::RunOnLog(LogOperation operation, absl::AnyInvocable<void(absl::Status)> done) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   if (!MayUseLog()) {
     absl::Status status = failure_.ok() ? absl::UnavailableError("the log is not open") : failure_;
     dependencies_.loop->Post([status = std::move(status), done = std::move(done)]() mutable {

@@ -11,9 +11,6 @@
 namespace cairn::consensus {
 namespace {
 
-// A node that has handed over gets this long to report that it should not lead.
-constexpr int64_t kNoHandBackMs = 1'000;
-
 uint64_t ShareOf(uint64_t bytes, uint64_t part, uint64_t whole) {
   if (part >= whole) return bytes;
   return static_cast<uint64_t>(static_cast<double>(bytes) * static_cast<double>(part) /
@@ -67,7 +64,7 @@ FollowerStatus RaftReplica::StatusOf(NodeId node, Index match) const {
   const auto offer = offers_.find(node);
   const auto outbox = outboxes_.find(node);
   const bool was_offered = offer != offers_.end() && NowMs() < offer->second.until_ms;
-  const bool has_handed_over = node == handed_over_by_ && NowMs() < handed_over_ms_ + kNoHandBackMs;
+  const bool has_handed_over = slow_disk_.HasJustHandedOver(node, NowMs());
   return {.sync = SyncOf(node),
           .lag_bytes = BytesAfter(match),
           .offered_lead = was_offered || has_handed_over,
@@ -131,7 +128,7 @@ absl::Status RaftReplica::BeginTransfer(NodeId to, std::string_view reason) {
 absl::Status RaftReplica::Transfer(NodeId to, std::string_view reason) {
   if (!Runs()) return failure_.ok() ? NotLeader() : failure_;
   // No majority of the others has the held entries, so no successor could begin its term.
-  if (to.value() != 0 && !held_.ok()) return CheckSpace();
+  if (to.value() != 0 && space_.is_held()) return space_.Check();
   // A leader that must go has nothing to lose: without a voter in sync, the core tries any.
   absl::Status begun = BeginTransfer(to.value() != 0 ? to : BestSuccessor(), reason);
   if (!begun.ok()) return begun;

@@ -9,19 +9,13 @@
 namespace cairn::consensus {
 
 void RaftReplica::NoteChange() {
-  quiesced_by_ = trusted_leader_ = NodeId();
-  if (on_wake_) std::exchange(on_wake_, nullptr)();
-  for (const NodeId peer : std::exchange(relying_, {})) {
+  for (const NodeId peer : quiescence_.NoteChange()) {
     if (!outboxes_.contains(peer)) SendWake(peer);
   }
   for (const auto& [node, outbox] : outboxes_) {
     SendWake(node);
     if (Runs()) outbox->Wake();
   }
-}
-
-void RaftReplica::NoteReliance(NodeId peer) {
-  if (std::ranges::find(relying_, peer) == relying_.end()) relying_.push_back(peer);
 }
 
 void RaftReplica::SendWake(NodeId peer) {
@@ -66,32 +60,31 @@ bool RaftReplica::QuiesceAsLeader() {
       static_cast<size_t>(live) < configuration.voter_count() / 2) {
     return false;
   }
-  leads_quiesced_ = true;
+  bool sleeps = true;
   for (const auto& [node, outbox] : outboxes_) {
     if (HearsNodeOf(node)) {
       outbox->Quiesce(Urgency::kSoon);
-      leads_quiesced_ = leads_quiesced_ && outbox->quiesced();
+      sleeps = sleeps && outbox->quiesced();
     } else {
       outbox->Park();
     }
   }
-  return leads_quiesced_;
+  quiescence_.SetSleeps(sleeps);
+  return sleeps;
 }
 
 bool RaftReplica::WatchSleep(std::function<void()> on_wake) {
-  if (!Runs() || !serves() || lacks_quorum_space_) return false;
-  if (!leads_quiesced_ && (!core_->IsIdle() || core_->configuration().members().size() > 1))
+  if (!Runs() || !serves() || space_.quorum_lacks_space()) return false;
+  if (!quiescence_.sleeps() && (!core_->IsIdle() || core_->configuration().members().size() > 1))
     return false;
-  on_wake_ = std::move(on_wake);
+  quiescence_.Watch(std::move(on_wake));
   return true;
 }
 
 void RaftReplica::WakeAsLeader() {
-  if (on_wake_) std::exchange(on_wake_, nullptr)();
-  if (!std::exchange(leads_quiesced_, false)) return;
-  woken_ms_ = NowMs();
+  if (!quiescence_.Wake(NowMs())) return;
   // The followers owed no answers, so they get a whole election timeout for the next ones.
-  core_->RestartElectionTimer(woken_ms_);
+  core_->RestartElectionTimer(quiescence_.woken_ms());
 }
 
 void RaftReplica::WakeOutbox(NodeId node) {
@@ -112,13 +105,12 @@ void RaftReplica::ReceiveQuiesce(NodeId from, const Quiesce& quiesce) {
   answer_urgency_ = accepted ? std::nullopt : std::optional(Urgency::kSoon);
   Drain();
   answer_urgency_ = Urgency::kNow;
-  quiesced_by_ = trusted_leader_ = accepted && Runs() ? from : NodeId();
-  leader_message_ms_ = NowMs();
+  quiescence_.NoteQuiesce(accepted && Runs() ? from : NodeId(), NowMs());
 }
 
 void RaftReplica::StopRelyingOn(NodeId peer) {
   OnPeerSilent(peer);
-  if (trusted_leader_ == peer) quiesced_by_ = trusted_leader_ = NodeId();
+  quiescence_.Distrust(peer);
 }
 
 // ---- ShardHeartbeats::Listener ----
@@ -126,7 +118,7 @@ void RaftReplica::StopRelyingOn(NodeId peer) {
 // The heartbeat may be older than a Quiesce on another connection. A peer that
 // knows no Wake has only one connection.
 void RaftReplica::OnPeerChanged(NodeId peer) {
-  if (quiesced_by_ == peer)
+  if (quiescence_.quiesced_by() == peer)
     (void)dependencies_.peers->Send(peer, options_.group, Wake(), Urgency::kSoon);
   StopRelyingOn(peer);
 }
@@ -134,7 +126,7 @@ void RaftReplica::OnPeerChanged(NodeId peer) {
 // A follower stays quiesced, in case the heartbeats resume before its timer ends.
 void RaftReplica::OnPeerSilent(NodeId peer) {
   if (!Runs()) return;
-  if (trusted_leader_ != peer) return WakeOutbox(peer);
+  if (quiescence_.trusted_leader() != peer) return WakeOutbox(peer);
   CreditNodeHeartbeats();
   ArmTimer();
 }

@@ -24,7 +24,7 @@ void RaftReplica::Send(SendMessage send) {
   if (append == nullptr && snapshot == nullptr) {
     // The answers to heartbeats of many groups go together. The sender repeats what is lost.
     const bool acknowledges = std::holds_alternative<AppendEntriesResult>(send.message);
-    if (acknowledges) NoteReliance(send.to);
+    if (acknowledges) quiescence_.NoteReliance(send.to);
     const auto urgency = acknowledges ? answer_urgency_ : Urgency::kNow;
     if (urgency) (void)dependencies_.peers->Send(send.to, options_.group, send.message, *urgency);
     return;

@@ -6,29 +6,16 @@
 #include "consensus/raft/raft_replica.h"
 
 namespace cairn::consensus {
-namespace {
-
-// How long the disk must have been late. Once one group has found the disk slow, the node's other
-// groups need less evidence.
-constexpr int64_t kHandOverWhenLateMs = 300;
-constexpr int64_t kHandOverWhenMarkedMs = 50;
-// A leader rejects writes during a transfer, so it does not repeat a failed one sooner.
-constexpr int64_t kSlowDiskRetryMs = 2'000;
-
-}  // namespace
 
 // The engine commits an entry without this disk only if a majority of the other voters has it.
 void RaftReplica::WatchOwnDisk() {
   if (!Runs() || core_->state() != RaftState::kLeader) return;
   const int64_t now_ms = NowMs();
-  const int64_t late_ms = sync_race_.Update(persisted_, core_->commit_index(), now_ms);
-  if (late_ms == 0 || now_ms < slow_disk_retry_ms_ || !held_.ok()) return;
-
   SlowDiskMark& mark = dependencies_.counters->slow_disk;
-  if (late_ms < (mark.IsSet(now_ms) ? kHandOverWhenMarkedMs : kHandOverWhenLateMs)) return;
+  const int64_t late_ms = slow_disk_.Update(persisted_, core_->commit_index(), mark, now_ms);
+  if (late_ms == 0 || space_.is_held()) return;
 
-  slow_disk_retry_ms_ = now_ms + kSlowDiskRetryMs;
-  mark.Set(sync_race_.AllowedMs(), now_ms);
+  slow_disk_.NoteHandover(mark, now_ms);
   const NodeId successor = SuccessorInTurn(mark.TakeTurn());
   // The decision log has the cause of a failure, and the next attempt follows.
   if (BeginTransfer(successor, "its disk is much slower than those of a majority").ok()) {

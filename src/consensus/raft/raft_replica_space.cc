@@ -14,8 +14,6 @@ namespace {
 
 // Well below the time after which the core gives up on a disk that completes nothing.
 constexpr int64_t kHeldWorkRetryNs = 200'000'000;
-// While a voter's disk is full, a leader that commits nothing for this long rejects writes.
-constexpr int64_t kStalledCommitMs = 1'000;
 
 bool IsBatchOrRun(const log::Entry& entry) {
   return entry.header.kind == log::EntryKind::kBatch || entry.header.kind == log::EntryKind::kRun;
@@ -23,25 +21,12 @@ bool IsBatchOrRun(const log::Entry& entry) {
 
 }  // namespace
 
-absl::Status RaftReplica::CheckSpace() const {
-  if (held_.ok() && !lacks_quorum_space_) return absl::OkStatus();
-  return base::MakeError(
-      absl::StatusCode::kUnavailable,
-      held_.ok()
-          ? "the disks of too many replicas are full or failing; reads continue, and writes resume "
-            "when "
-            "space is available"
-          : "the disk of the leader is full; reads continue, and writes resume when space is "
-            "available or another replica leads",
-      base::reason::kDiskFull);
-}
-
 // A new leader serves reads only once its first entry is committed. So control entries may use the
 // reserve, and so may the uncommitted batches before them. So may held batches once the leader is
 // silent, because a replica with unstored entries can neither stand nor vote for a shorter log.
 uint64_t RaftReplica::FreeBytesNeededFor(const std::vector<log::Entry>& entries) const {
   const bool needs_election =
-      !held_.ok() && !is_leader() && NowMs() - held_heard_ms_ >= options_.timeouts.election_ms;
+      !is_leader() && space_.HeldWithoutLeaderMs(NowMs()) >= options_.timeouts.election_ms;
   if (!needs_election && std::ranges::all_of(entries, IsBatchOrRun))
     return options_.keep_free_bytes;
   uint64_t batch_bytes = 0;
@@ -81,13 +66,10 @@ bool RaftReplica::Hold(const LogWork& work, const absl::Status& status) {
   }
   std::ranges::copy(later.entries, std::back_inserter(pending_.entries));
   dependencies_.counters->no_space = true;
-  if (std::exchange(held_, status).ok()) {
-    held_heard_ms_ = NowMs();
-    AbandonProposals();
-  }
-  if (!std::exchange(retries_held_, true)) {
+  if (space_.Hold(status, NowMs())) AbandonProposals();
+  if (space_.StartRetryTimer()) {
     dependencies_.loop->PostAfter(kHeldWorkRetryNs, [self = shared_from_this()] {
-      self->retries_held_ = false;
+      self->space_.OnRetryTimer();
       if (self->Runs() && !self->pending_.empty()) self->ScheduleDisk();
     });
   }
@@ -96,14 +78,14 @@ bool RaftReplica::Hold(const LogWork& work, const absl::Status& status) {
 }
 
 void RaftReplica::OnMessageWhileHeld(std::optional<Index> leader_commit) {
-  if (leader_commit) held_heard_ms_ = NowMs();
+  if (leader_commit) space_.NoteLeaderHeard(NowMs());
   if (!Runs() || !CommitsWithoutThisDisk(leader_commit.value_or(Index()))) return;
-  OnDiskError(std::exchange(held_, absl::OkStatus()));
+  OnDiskError(space_.Release());
 }
 
 void RaftReplica::AbandonProposals() {
   if (!is_leader()) return;
-  const absl::Status why = CheckSpace();
+  const absl::Status why = space_.Check();
   owner_.OnAbandoned(why);
   traces_.Abandon(why);
 }
@@ -117,25 +99,18 @@ void RaftReplica::AllowEarlyReads() {
 }
 
 void RaftReplica::NoteFullDisks(const std::set<NodeId>& full) {
-  if (!Runs() || !is_leader() || (full.empty() && !lacks_quorum_space_)) return;
+  if (!Runs() || !is_leader() || (full.empty() && !space_.quorum_lacks_space())) return;
   const Configuration configuration = core_->configuration();
-  const size_t voters = configuration.voter_count();
   const auto full_voters = static_cast<size_t>(std::ranges::count_if(
       full, [&configuration](NodeId node) { return configuration.IsVoter(node); }));
-  // A sole voter notices its own disk.
-  const bool affected = voters > 1 && full_voters > 0;
-  if (!affected || commit_index_ != stall_.commit || commit_index_ >= core_->last_index()) {
-    stall_ = {};
-  }
-  if (affected && commit_index_ < core_->last_index() && !stall_.since_ms) {
-    stall_ = {.commit = commit_index_, .since_ms = NowMs()};
-  }
-  // The other voters may be down, or a log that uses the reserve has used it up.
-  const bool stalled = stall_.since_ms && NowMs() - *stall_.since_ms >= kStalledCommitMs;
-  const bool majority_full = affected && voters - full_voters <= voters / 2;
-  const bool lacks = stalled || (majority_full && options_.keep_free_bytes == kReservedFreeBytes);
-  if (!std::exchange(lacks_quorum_space_, lacks) && lacks) AbandonProposals();
-  if (lacks) AllowEarlyReads();
+  const SpaceShortage::Quorum quorum{
+      .voters = configuration.voter_count(),
+      .full_voters = full_voters,
+      .commit = commit_index_,
+      .last = core_->last_index(),
+      .uses_reserve = options_.keep_free_bytes != kReservedFreeBytes};
+  if (space_.JudgeQuorum(quorum, NowMs())) AbandonProposals();
+  if (space_.quorum_lacks_space()) AllowEarlyReads();
 }
 
 }  // namespace cairn::consensus

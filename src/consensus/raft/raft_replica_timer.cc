@@ -8,6 +8,7 @@
 
 #include "consensus/peer/peer_outbox.h"
 #include "consensus/raft/raft_replica.h"
+#include "env/ownership.h"
 
 namespace cairn::consensus {
 namespace {
@@ -87,11 +88,10 @@ void RaftReplica::MeasureDelays() {
 
 // The group's own messages may wait behind data, but not forever.
 void RaftReplica::CreditNodeHeartbeats() {
-  if (trusted_leader_.value() == 0) return;
-  const int64_t heard_ms = dependencies_.heartbeats->HeardMs(trusted_leader_);
-  const int64_t limit_ms = leader_message_ms_ + options_.timeouts.longest_ms();
-  core_->RestartElectionTimer(quiesced_by_ == trusted_leader_ ? heard_ms
-                                                              : std::min(heard_ms, limit_ms));
+  const NodeId trusted = quiescence_.trusted_leader();
+  if (trusted.value() == 0) return;
+  core_->RestartElectionTimer(quiescence_.LeaderHeardMs(dependencies_.heartbeats->HeardMs(trusted),
+                                                        options_.timeouts.longest_ms()));
 }
 
 void RaftReplica::CreditFollowers() {
@@ -127,11 +127,12 @@ void RaftReplica::CreditFollowers() {
 }
 
 void RaftReplica::ArmTimer() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   WakeAsLeader();
   const int64_t timeout_ms = ElectionTimeoutMs();
   core_->SetElectionTimeout(timeout_ms);
   // The core of a woken leader takes its heartbeats for overdue.
-  const int64_t due = RoundUpDeadline(std::max(core_->deadline_ms(), woken_ms_ + 1));
+  const int64_t due = RoundUpDeadline(std::max(core_->deadline_ms(), quiescence_.woken_ms() + 1));
   if (timer_ != 0 && timer_ms_ <= due) return;  // it fires early and is set again
   dependencies_.loop->Cancel(timer_);
   timer_ms_ = due;
@@ -151,7 +152,7 @@ void RaftReplica::OnTimer() {
   const int64_t late_ms = NowMs() - std::exchange(timer_ms_, INT64_MAX);
   timer_was_late_ = !timer_was_late_ && late_ms > options_.timeouts.heartbeat_ms;
   if (!Runs() && phase_ != ReplicaPhase::kStepsAside) return;
-  if (HearsNodeOf(quiesced_by_) || QuiesceAsLeader()) return;
+  if (HearsNodeOf(quiescence_.quiesced_by()) || QuiesceAsLeader()) return;
   CreditNodeHeartbeats();
   CreditFollowers();
   const int64_t timeout_ms = ElectionTimeoutMs();
