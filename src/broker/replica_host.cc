@@ -63,7 +63,7 @@ ReplicaHost::ReplicaHost(Dependencies dependencies, const BrokerOptions& options
       replication_memory_(base::MemoryPool::New(options_.replication_bytes)),
       store_(*dependencies_.fs, *dependencies_.clock, *dependencies_.stable,
              env::JoinPath(options_.data_dir, "topics"), dependencies_.journal, index_cache_,
-             counters_.raft.changes, counters_.raft.bulk_budget),
+             counters_.raft.damage_finds, counters_.raft.bulk_budget),
       heartbeats_(*dependencies_.clock, *dependencies_.peers, timeouts,
                   dependencies_.random->Next()) {
   counters_.raft.duties = dependencies_.duties;
@@ -219,7 +219,9 @@ std::shared_ptr<HostedReplica> ReplicaHost::OpenNow(const ReplicaSpec& spec, Nod
       .counters = &counters_.raft,
       .on_closed = dependencies_.on_closed,
       .tracer = dependencies_.tracer,
-      .heartbeats = shard.heartbeats};
+      .heartbeats = shard.heartbeats,
+      .elections = &shard.elections,
+      .transfers = &shard.transfers};
   // Consumers must join their groups and commit offsets while records are rejected.
   const bool is_internal = IsInternal(spec.topic);
   if (!is_internal) replica.unwritten_memory = replication_memory_.get();
@@ -292,6 +294,7 @@ void ReplicaHost::Deliver(std::vector<consensus::ReceivedMessage> messages) {
   std::vector<std::vector<Delivery>> by_shard(shards_.size());
   for (auto& [from, group, message] : messages) {
     if (std::holds_alternative<consensus::NodeHeartbeat>(message)) {
+      heartbeats_.NoteArrival(from);
       for (auto& deliveries : by_shard) deliveries.push_back({nullptr, from, group, message});
     } else if (std::holds_alternative<consensus::Echo>(message)) {
       by_shard[consensus::SpreadOf(group) % shards_.size()].push_back(
@@ -308,6 +311,9 @@ void ReplicaHost::Deliver(std::vector<consensus::ReceivedMessage> messages) {
     if (by_shard[i].empty()) continue;
     shards_[i]->executors.loop->Relay(
         [heartbeats = shards_[i]->heartbeats, deliveries = std::move(by_shard[i])]() mutable {
+          // All messages of one read have the same sender.
+          const Delivery& last = deliveries.back();
+          if (last.group != GroupId(0)) heartbeats->NoteMessageFrom(last.from);
           for (Delivery& one : deliveries) {
             if (one.replica != nullptr) {
               one.replica->Receive(one.from, std::move(one.message));

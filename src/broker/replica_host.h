@@ -29,6 +29,7 @@
 #include "broker/shard_partition.h"
 #include "consensus/peer/node_heartbeats.h"
 #include "consensus/peer/peer_link.h"
+#include "consensus/raft/attempt_queue.h"
 #include "consensus/raft/group_commit.h"
 #include "consensus/raft/raft_timeouts.h"
 #include "consensus/raft/replica_status.h"
@@ -146,7 +147,10 @@ class ReplicaHost {
   std::shared_ptr<const HostedReplica> Find(GroupId group) const { return replicas_.Find(group); }
   ReplicaList All() const { return replicas_.All(); }
   ReplicaList::Elements Troubled() const { return replicas_.Troubled(); }
-  uint64_t table_version() const { return replicas_.version(); }
+  void VisitUnserved(ReplicaTable::Unserved kind, ReplicaTable::Visitor visit) const {
+    replicas_.VisitUnserved(kind, visit);
+  }
+  uint64_t table_removals() const { return replicas_.removals(); }
 
   // Messages of peers; each shard wakes up once for all of them. Those of unknown groups are
   // dropped, and the peer repeats them. A NodeHeartbeat reaches every shard.
@@ -195,14 +199,23 @@ class ReplicaHost {
   void Drain();
 
  private:
+  // Enough to keep a core busy while the elections wait for syncs (docs/adr/0097).
+  static constexpr size_t kMaxElectionsPerShard = 128;
+  // Fewer, because a partition takes no writes during its transfer.
+  static constexpr size_t kMaxTransfersPerShard = 32;
+
   struct Shard {
     Shard(const Dependencies& d, const ShardExecutors& e, consensus::RaftCounters& counters,
           log::LogSyncer::Options syncing)
         : executors(e),
           group_commit(*d.fs, *d.clock, *e.loop, *e.disk, e.housekeepers, counters,
-                       std::move(syncing)) {}
+                       std::move(syncing)),
+          elections(*e.loop, kMaxElectionsPerShard),
+          transfers(*e.loop, kMaxTransfersPerShard) {}
     ShardExecutors executors;
     consensus::GroupCommit group_commit;
+    consensus::AttemptQueue elections;
+    consensus::AttemptQueue transfers;
     consensus::ShardHeartbeats* heartbeats = nullptr;
   };
 
@@ -232,7 +245,7 @@ class ReplicaHost {
   base::Backoff journal_pauses_ms_{1'000, 60'000};
   std::atomic<int64_t> journal_retry_ns_{INT64_MAX};
 
-  ReplicaTable replicas_{*counters_.raft.changes};
+  ReplicaTable replicas_{counters_.raft.changed_groups, *counters_.raft.damage_finds};
   mutable base::Mutex mutex_;
   std::deque<std::weak_ptr<const HostedReplica>> closing_
       CAIRN_GUARDED_BY(mutex_);  // for DropWaiting

@@ -8,15 +8,20 @@
 namespace cairn::broker {
 namespace {
 
-// RaftCounters::changes rises whenever this becomes true.
+// RaftCounters tells whenever this becomes true, but not when it ends.
 bool IsTroubled(const HostedReplica& hosted) {
   if (hosted.replica == nullptr || hosted.continues_after_loss) return true;
   const consensus::RaftReplica& replica = *hosted.replica;
-  const NodeId leader = replica.leader();
-  const bool is_unserved = leader.value() == 0 || (leader == replica.self() && !replica.serves());
-  if (is_unserved || replica.closed()) return true;
-  return replica.awaits_lost_entries() || hosted.damaged() || replica.recovered_alone() ||
-         replica.conflict().has_value();
+  return replica.closed() || replica.awaits_lost_entries() || hosted.damaged() ||
+         replica.recovered_alone() || replica.conflict().has_value();
+}
+
+void SetMembership(std::set<GroupId>& groups, GroupId group, bool is_member) {
+  if (is_member) {
+    groups.insert(group);
+  } else {
+    groups.erase(group);
+  }
 }
 
 }  // namespace
@@ -24,9 +29,9 @@ bool IsTroubled(const HostedReplica& hosted) {
 std::shared_ptr<const HostedReplica> ReplicaTable::Set(
     GroupId group, std::shared_ptr<const HostedReplica> hosted) {
   Stripe& stripe = stripes_[consensus::SpreadOf(group) % kStripes];
+  const bool removes = hosted == nullptr;
   {
     const base::MutexLock lock(stripe.mutex);
-    const bool removes = hosted == nullptr;
     stripe.replicas[group].swap(hosted);
     if (removes) stripe.replicas.erase(group);
   }
@@ -34,7 +39,8 @@ std::shared_ptr<const HostedReplica> ReplicaTable::Set(
   std::shared_ptr<const ReplicaList::Elements> stale;  // It is freed outside the lock.
   const base::MutexLock lock(all_mutex_);
   stale.swap(all_);
-  ++version_;
+  changed_.Note(group);
+  if (removes) ++removals_;
   return hosted;
 }
 
@@ -63,24 +69,49 @@ ReplicaList ReplicaTable::All() const {
   return ReplicaList(all_);
 }
 
-ReplicaList::Elements ReplicaTable::Troubled() const {
-  const base::MutexLock lock(troubled_mutex_);
-  ReplicaList::Elements troubled;
-  const auto add = [&troubled](const std::shared_ptr<const HostedReplica>& hosted) {
-    if (hosted != nullptr && IsTroubled(*hosted)) troubled.push_back(hosted);
-  };
-
-  const uint64_t now = changes_ + version_;
-  if (troubled_at_ != now) {
-    troubled_at_ = now;
-    for (const auto& hosted : All()) add(hosted);
-  } else {
-    for (const GroupId group : troubled_) add(Find(group));
+void ReplicaTable::Refresh() const {
+  for (const GroupId group : changed_.Take()) {
+    const auto hosted = Find(group);
+    const consensus::RaftReplica* const replica = hosted ? hosted->replica.get() : nullptr;
+    const NodeId leader = replica != nullptr ? replica->leader() : NodeId();
+    SetMembership(troubled_, group, hosted != nullptr && IsTroubled(*hosted));
+    SetMembership(leaderless_, group, replica != nullptr && leader == NodeId());
+    SetMembership(starting_, group,
+                  replica != nullptr && leader == replica->self() && !replica->serves());
   }
 
-  troubled_.clear();
-  for (const auto& hosted : troubled) troubled_.push_back(hosted->spec.group);
+  // A log does not know its group.
+  const uint64_t damage_finds = damage_finds_;
+  if (known_damage_finds_ == damage_finds) return;
+  known_damage_finds_ = damage_finds;
+  for (const auto& hosted : All()) {
+    if (hosted->damaged()) troubled_.insert(hosted->spec.group);
+  }
+}
+
+ReplicaList::Elements ReplicaTable::Troubled() const {
+  const base::MutexLock lock(troubled_mutex_);
+  Refresh();
+  ReplicaList::Elements troubled;
+  for (auto group = troubled_.begin(); group != troubled_.end();) {
+    auto hosted = Find(*group);
+    if (hosted == nullptr || !IsTroubled(*hosted)) {
+      group = troubled_.erase(group);
+    } else {
+      troubled.push_back(std::move(hosted));
+      ++group;
+    }
+  }
   return troubled;
+}
+
+void ReplicaTable::VisitUnserved(Unserved kind, Visitor visit) const {
+  const base::MutexLock lock(troubled_mutex_);
+  Refresh();
+  for (const GroupId group : kind == Unserved::kLeaderless ? leaderless_ : starting_) {
+    const auto hosted = Find(group);
+    if (hosted != nullptr && !visit(*hosted)) return;
+  }
 }
 
 }  // namespace cairn::broker

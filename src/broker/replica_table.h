@@ -1,7 +1,8 @@
 // ReplicaTable: the replicas of a node, by group. Thread-safe.
 //
 // Find is on the path of every request, and shares its lock with few other groups. The lists are
-// snapshots, which are built again only after a change.
+// snapshots, which are built again only after a change. The sets of replicas in trouble follow
+// the changes of single groups, so a health check scans nothing.
 #pragma once
 
 #include <array>
@@ -9,12 +10,15 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "base/mutex.h"
 #include "base/types.h"
+#include "consensus/raft/changed_groups.h"
 
 namespace cairn::broker {
 
@@ -36,19 +40,29 @@ class ReplicaList {
 
 class ReplicaTable {
  public:
-  // `changes` is RaftCounters::changes, and outlives the table.
-  explicit ReplicaTable(const std::atomic<uint64_t>& changes) : changes_(changes) {}
+  enum class Unserved : uint8_t {
+    kLeaderless,
+    kStarting,  // it leads, and does not serve yet
+  };
+  // Returns false to end the visit. It must not ask the table for replicas in trouble.
+  using Visitor = absl::FunctionRef<bool(const HostedReplica&)>;
+
+  // Both are those of RaftCounters, and outlive the table.
+  ReplicaTable(consensus::ChangedGroups& changed, const std::atomic<uint64_t>& damage_finds)
+      : changed_(changed), damage_finds_(damage_finds) {}
 
   // Returns the group's earlier replica. A null `hosted` removes the group.
   std::shared_ptr<const HostedReplica> Set(GroupId group,
                                            std::shared_ptr<const HostedReplica> hosted);
   std::shared_ptr<const HostedReplica> Find(GroupId group) const;
   ReplicaList All() const;
-  // Returns the replicas that are not open, are damaged, may have lost entries, have no leader, or
-  // lead and do not serve yet.
+  // Returns the replicas that are not open, are damaged, may have lost entries, were recovered
+  // alone or have two histories.
   ReplicaList::Elements Troubled() const;
-  // Rises after each Set.
-  uint64_t version() const { return version_; }
+  // Visits the replicas in that state, in the order of their groups.
+  void VisitUnserved(Unserved kind, Visitor visit) const;
+  // Rises after each Set that removes a group.
+  uint64_t removals() const { return removals_; }
 
  private:
   static constexpr size_t kStripes = 64;
@@ -59,17 +73,21 @@ class ReplicaTable {
         CAIRN_GUARDED_BY(mutex);
   };
 
-  const std::atomic<uint64_t>& changes_;
+  void Refresh() const CAIRN_REQUIRES(troubled_mutex_);
+
+  consensus::ChangedGroups& changed_;
+  const std::atomic<uint64_t>& damage_finds_;
   mutable std::array<Stripe, kStripes> stripes_;
-  std::atomic<uint64_t> version_ = 1;
+  std::atomic<uint64_t> removals_ = 1;
 
   mutable base::Mutex all_mutex_;
   // It is null after a change.
   mutable std::shared_ptr<const ReplicaList::Elements> all_ CAIRN_GUARDED_BY(all_mutex_);
   mutable base::Mutex troubled_mutex_;
-  mutable std::vector<GroupId> troubled_ CAIRN_GUARDED_BY(troubled_mutex_);
-  // The sum of `changes_` and `version_` when all replicas were last checked.
-  mutable uint64_t troubled_at_ CAIRN_GUARDED_BY(troubled_mutex_) = 0;
+  mutable std::set<GroupId> troubled_ CAIRN_GUARDED_BY(troubled_mutex_);
+  mutable std::set<GroupId> leaderless_ CAIRN_GUARDED_BY(troubled_mutex_);
+  mutable std::set<GroupId> starting_ CAIRN_GUARDED_BY(troubled_mutex_);
+  mutable uint64_t known_damage_finds_ CAIRN_GUARDED_BY(troubled_mutex_) = 0;
 };
 
 }  // namespace cairn::broker

@@ -33,14 +33,7 @@ NodeHealth HealthCheck::Health() const {
   if (view->metadata.next_topic == TopicNumber(1)) {
     health.replicas = absl::UnavailableError("the topic \"default\" is being created");
   }
-  std::vector<GroupId> suspects = Unopened(*view);
-  for (const auto& hosted : core_.host->Troubled()) suspects.push_back(hosted->spec.group);
-  std::ranges::sort(suspects);
-  for (const GroupId group : suspects) {
-    const PartitionInfo* const partition = view->metadata.FindPartition(group);
-    if (partition == nullptr || std::ranges::count(partition->replicas, core_.id()) == 0) continue;
-    CheckReplica(view->metadata, group, /*alone=*/partition->replicas.size() == 1, health);
-  }
+  CheckReplicas(*view, health);
   // A lone node is its own controller. It takes commands once its term has begun.
   const auto& nodes = view->metadata.nodes;
   const auto members = std::count_if(nodes.begin(), nodes.end(),
@@ -98,18 +91,15 @@ bool HealthCheck::ReachesLeaders(const Metadata& metadata) const {
   return controller.value() != 0 && answers(controller);
 }
 
-bool HealthCheck::IsNew(GroupId group, const broker::HostedReplica* hosted) const {
-  if (!started_well_) return false;  // the whole node is still starting
-  const int64_t now_ms = core_.NowMs();
-  if (hosted != nullptr) return now_ms - hosted->opened_ms < kNewReplicaMs;
-  const base::MutexLock lock(opening_mutex_);
-  const auto since = opening_since_ms_.find(group);
-  return since == opening_since_ms_.end() || now_ms - since->second < kNewReplicaMs;
+bool HealthCheck::IsNew(int64_t since_ms) const {
+  // Before that, the whole node is still starting.
+  return started_well_ && core_.NowMs() - since_ms < kNewReplicaMs;
 }
 
-std::vector<GroupId> HealthCheck::Unopened(const MetadataView& view) const {
+// Only a change of the metadata or a closed replica adds to the list. The others leave it here.
+std::optional<GroupId> HealthCheck::FindUnopened(const MetadataView& view) const {
   const base::MutexLock lock(opening_mutex_);
-  if (const std::pair now(view.applied, core_.host->table_version());
+  if (const std::pair now(view.applied, core_.host->table_removals());
       std::exchange(opening_at_, now) != now) {
     const auto before = std::exchange(opening_since_ms_, {});
     for (const auto& [number, topic] : view.metadata.topics) {
@@ -122,26 +112,45 @@ std::vector<GroupId> HealthCheck::Unopened(const MetadataView& view) const {
       }
     }
   }
-  std::vector<GroupId> groups;
-  groups.reserve(opening_since_ms_.size());
-  for (const auto& [group, since_ms] : opening_since_ms_) groups.push_back(group);
-  return groups;
+
+  for (auto opening = opening_since_ms_.begin(); opening != opening_since_ms_.end();) {
+    if (core_.host->Find(opening->first) != nullptr) {
+      opening = opening_since_ms_.erase(opening);
+    } else if (IsNew(opening->second)) {
+      ++opening;
+    } else {
+      return opening->first;
+    }
+  }
+  return std::nullopt;
 }
 
 // Each status names the first partition at fault.
-void HealthCheck::CheckReplica(const Metadata& metadata, GroupId group, bool alone,
-                               NodeHealth& health) const {
-  const auto hosted = core_.host->Find(group);
-  const auto fail = [&](absl::Status& status, std::string_view why) {
-    if (status.ok() && !IsNew(group, hosted.get())) {
-      status = absl::UnavailableError(base::StrCat(metadata.GroupText(group), why));
-    }
+void HealthCheck::CheckReplicas(const MetadataView& view, NodeHealth& health) const {
+  const Metadata& metadata = view.metadata;
+  const auto fail = [&metadata](absl::Status& status, GroupId group, std::string_view why) {
+    if (status.ok()) status = absl::UnavailableError(base::StrCat(metadata.GroupText(group), why));
   };
-  if (hosted == nullptr) return fail(health.replicas, " is being opened");
-  if (hosted->replica == nullptr) return;  // damaged: it will never open
-  if (hosted->replica->leader().value() == 0) return fail(health.leaders, " has no leader");
+  // 0 for a replica that is new, or that the metadata does not want here.
+  const auto replicas_of = [&](const broker::HostedReplica& hosted) -> size_t {
+    if (IsNew(hosted.opened_ms)) return 0;
+    const PartitionInfo* const partition = metadata.FindPartition(hosted.spec.group);
+    if (partition == nullptr || std::ranges::count(partition->replicas, core_.id()) == 0) return 0;
+    return partition->replicas.size();
+  };
+
+  if (const auto group = FindUnopened(view)) fail(health.replicas, *group, " is being opened");
+
+  using Unserved = broker::ReplicaTable::Unserved;
+  core_.host->VisitUnserved(Unserved::kLeaderless, [&](const broker::HostedReplica& hosted) {
+    if (replicas_of(hosted) > 0) fail(health.leaders, hosted.spec.group, " has no leader");
+    return health.leaders.ok();
+  });
   // A sole voter serves its records as soon as its term has begun.
-  if (alone && !hosted->replica->serves()) fail(health.replicas, " is being started");
+  core_.host->VisitUnserved(Unserved::kStarting, [&](const broker::HostedReplica& hosted) {
+    if (replicas_of(hosted) == 1) fail(health.replicas, hosted.spec.group, " is being started");
+    return health.replicas.ok();
+  });
 }
 
 absl::Status HealthCheck::CheckLogs() const {

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <map>
+#include <optional>
 
 #include "cluster/node/node_core.h"
 
@@ -37,18 +38,18 @@ class HealthCheck {
 
  private:
   absl::Status CheckLogs() const;
-  void CheckReplica(const Metadata& metadata, GroupId group, bool alone, NodeHealth& health) const;
+  void CheckReplicas(const MetadataView& view, NodeHealth& health) const;
   bool ReachesLeaders(const Metadata& metadata) const;
-  // The replicas that the metadata wants here, and that the host does not have yet.
-  std::vector<GroupId> Unopened(const MetadataView& view) const;
-  bool IsNew(GroupId group, const broker::HostedReplica* hosted) const;
+  // The first replica that the metadata wants here, that the host lacks, and that is not new.
+  std::optional<GroupId> FindUnopened(const MetadataView& view) const;
+  bool IsNew(int64_t since_ms) const;
 
   const NodeCore& core_;
   mutable std::atomic<bool> started_well_{false};  // all replicas were open and had a leader once
   mutable std::atomic<bool> has_first_copies_{false};
   mutable base::Mutex opening_mutex_;
   mutable std::map<GroupId, int64_t> opening_since_ms_ CAIRN_GUARDED_BY(opening_mutex_);
-  // The versions of the metadata and of the host's table that it describes.
+  // The version of the metadata that it describes, and the removals from the host's table.
   mutable std::pair<Offset, uint64_t> opening_at_ CAIRN_GUARDED_BY(opening_mutex_);
 };
 

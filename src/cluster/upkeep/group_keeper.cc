@@ -95,7 +95,12 @@ void TakeStep(consensus::RaftReplica& replica, const std::optional<MembershipSte
 
   // A step that the core refuses now is planned again in the next round.
   if (step->kind == MembershipStep::Kind::kTransfer) {
-    replica.Transfer(step->node, ReasonForTransfer(view, target)).IgnoreError();
+    const auto own = view.members.find(view.leader);
+    const bool is_urgent =
+        own != view.members.end() && (own->second.unfit_to_lead || own->second.disk_trouble);
+    const std::string_view reason = ReasonForTransfer(view, target);
+    if (!is_urgent) return replica.TransferInTurn(step->node, reason);
+    replica.Transfer(step->node, reason).IgnoreError();
     return;
   }
 
@@ -247,6 +252,7 @@ void GroupKeeper::KeepPartition(consensus::RaftReplica& replica, const Topic& to
     }
   }
 
+  if (!step || step->kind != MembershipStep::Kind::kTransfer) replica.CancelWaitingTransfer();
   if (step && RequireFreshProof(replica, status, *step)) TakeStep(replica, step, view, target);
   if (!may_sleep || !replica.WatchSleep(std::bind_front(on_wake, group)))
     kept.awake.push_back(group);

@@ -159,7 +159,8 @@ class Supervisor {
   env::Executor::TimerId timer_ = 0;
   std::shared_ptr<const Reachability> reachability_ = std::make_shared<Reachability>();
   LedGroups groups_;
-  bool in_round_ = false;
+  std::optional<int64_t> round_began_ms_;  // absent between rounds
+  int64_t next_round_ms_ = 0;
   // Those of the last round.
   std::optional<GroupKeeper> keeper_;
   std::shared_ptr<const MetadataView> kept_view_;

@@ -20,6 +20,10 @@ namespace {
 constexpr int64_t kReportEveryMs = 1'000;
 // A node that reaches a controller has caught up by then, so an ordinary start is not announced.
 constexpr int64_t kUsualCatchUpMs = 3'000;
+// On a node that lacks CPU, the rounds take at most a quarter of the time. The longest pause keeps
+// the reports fresh.
+constexpr int64_t kPausePerRoundTime = 3;
+constexpr int64_t kMaxRoundPauseMs = 2'000;
 
 void MergeKept(KeptGroups& all, KeptGroups found) {
   all.views.merge(found.views);
@@ -33,7 +37,9 @@ void MergeKept(KeptGroups& all, KeptGroups found) {
 
 void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view, int64_t now_ms) {
   // More rounds would only add to the work of a shard that is behind.
-  if (std::exchange(in_round_, true)) return;
+  const bool has_to_look = IsController() && !looked_;
+  if (round_began_ms_ || (now_ms < next_round_ms_ && !has_to_look)) return;
+  round_began_ms_ = now_ms;
   GroupKeeper keeper = Keeper(now_ms);
   // Until the node is informed, its metadata may be old and ask for members that were removed.
   const auto controller = dependencies_.controller->shared_replica();
@@ -70,6 +76,7 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
                 done = scope_.Bind(round.Part(&MergeKept))]() mutable {
       KeptGroups kept;
       for (const GroupId group : visited) {
+        host->heartbeats(group)->NoteProgress();
         const auto hosted = host->Find(group);
         if (hosted == nullptr || hosted->replica == nullptr || !hosted->replica->is_leader() ||
             view->metadata.FindPartition(group) == nullptr) {
@@ -90,7 +97,9 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
 
 void Supervisor::EndRound(KeptGroups kept) {
   if (scope_.stopped()) return;
-  in_round_ = false;
+  const int64_t pause_ms = kPausePerRoundTime * (NowMs() - *round_began_ms_);
+  next_round_ms_ = pause_ms > kTickMs ? NowMs() + std::min(pause_ms, kMaxRoundPauseMs) : 0;
+  round_began_ms_.reset();
   const bool has_visited = !kept.views.empty();
   shrink_checks_.Update(kept, kept_view_->metadata);
   AnnounceLags(groups_.Update(kept));

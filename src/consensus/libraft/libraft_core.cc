@@ -95,6 +95,27 @@ int64_t LibraftCore::ElectionDeadline() const {
   return now_ms_ + away;
 }
 
+void LibraftCore::NoteContact(NodeId follower, int64_t now_ms) {
+  const std::optional<Index> match = MatchIndex(follower);
+  if (!match) return;
+  Advance(now_ms);
+  Take(follower, AppendEntriesResult{term(), Index(), *match, Term()});
+}
+
+void LibraftCore::ForgetLeader() {
+  if (closed_ || raft_.state != RAFT_FOLLOWER) return;
+  raft_.follower_state.current_leader.id = 0;
+  AnnounceState();
+}
+
+bool LibraftCore::IsElectionDue(int64_t now_ms) const {
+  if (closed_ || !started_ || raft_.state == RAFT_LEADER || passive()) return false;
+  if (now_ms < ElectionDeadline()) return false;
+  if (raft_.state == RAFT_CANDIDATE) return true;
+  const bool is_settled = raft_.last_stored == last_index().value() && !installing_;
+  return is_settled && !IsSoleVoter() && configuration().IsVoter(options_.self);
+}
+
 void LibraftCore::Tick(int64_t now_ms) {
   if (closed_ || !started_) return;
   Advance(now_ms);

@@ -43,6 +43,8 @@ class LibraftCore final : public RaftCore {
   void OnDiskFailed(int64_t now_ms) override;
   void OnDiskProgress(int64_t at_ms) override;
   void RestartElectionTimer(int64_t at_ms) override;
+  void NoteContact(NodeId follower, int64_t now_ms) override;
+  void ForgetLeader() override;
   void OnCompacted(Index index, int64_t now_ms) override;
 
   absl::Status Propose(std::span<const log::Entry> entries, int64_t now_ms) override;
@@ -65,6 +67,7 @@ class LibraftCore final : public RaftCore {
   std::vector<Action> TakeActions() override;
 
   int64_t deadline_ms() const override;
+  bool IsElectionDue(int64_t now_ms) const override;
   RaftState state() const override;
   Term term() const override { return FromEngineTerm(raft_.current_term); }
   NodeId leader() const override;

@@ -3,11 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "consensus/raft/append_times.h"
+
 namespace cairn::consensus {
 namespace {
 
 // Each punctual heartbeat takes this part of the slack away: half of it in about seven seconds.
 constexpr int64_t kSlackDecay = 64;
+// Most listeners have less to do than to read the clock.
+constexpr size_t kListenersPerStep = 64;
 
 }  // namespace
 
@@ -31,6 +35,35 @@ int64_t ShardHeartbeats::HeardMs(NodeId peer) const {
   return found != peers_.end() ? found->second.heard_ms : 0;
 }
 
+std::optional<int64_t> ShardHeartbeats::SilentSinceMs(NodeId peer) const {
+  const auto found = peers_.find(peer);
+  if (found == peers_.end() || !found->second.silent) return std::nullopt;
+  return found->second.silent_since_ms;
+}
+
+// Signs of life count only then, so that they do not delay the failover after a crash.
+bool ShardHeartbeats::IsOverdue(const Peer& peer, int64_t now_ms) const {
+  return now_ms - peer.heartbeat_ms > node_.timeouts_.heartbeat_ms * 3 / 2;
+}
+
+// A peer with another number of shards may send from one that runs, while another one hangs. So
+// messages replace its heartbeats for a limited time.
+void ShardHeartbeats::NoteMessageFrom(NodeId id) {
+  const auto found = peers_.find(id);
+  if (found == peers_.end() || found->second.silent) return;
+  Peer& peer = found->second;
+  const int64_t now_ms = node_.NowMs();
+  const bool is_in_time = now_ms - peer.heartbeat_ms < node_.timeouts_.longest_ms();
+  if (IsOverdue(peer, now_ms) && is_in_time) peer.heard_ms = now_ms;
+}
+
+void ShardHeartbeats::NoteProgress() {
+  const int64_t now_ms = node_.NowMs();
+  if (tick_due_ms_ == 0 || now_ms < progress_due_ms_ || scope_.stopped()) return;
+  progress_due_ms_ = node_.NextIntervalMs(now_ms);
+  node_.OnProgress(*this);
+}
+
 bool ShardHeartbeats::SendEcho(NodeId peer, GroupId group, int64_t now_ms) {
   return node_.link_.Send(peer, group, Echo{.sent_ms = static_cast<uint64_t>(now_ms)},
                           Urgency::kSoon);
@@ -40,7 +73,7 @@ void ShardHeartbeats::MeasureDelay(NodeId peer, GroupId group) {
   const auto found = peers_.find(peer);
   if (found == peers_.end() || found->second.silent || found->second.echoes) return;
   const int64_t now_ms = node_.NowMs();
-  if (SendEcho(peer, group, now_ms)) found->second.echoes = Echoes{group, now_ms, now_ms};
+  if (SendEcho(peer, group, now_ms)) found->second.echoes = Echoes{group, now_ms, now_ms, now_ms};
 }
 
 void ShardHeartbeats::Receive(NodeId from, GroupId group, const Echo& echo) {
@@ -51,10 +84,10 @@ void ShardHeartbeats::Receive(NodeId from, GroupId group, const Echo& echo) {
     return;
   }
   const auto found = peers_.find(from);
-  if (found == peers_.end()) return;
+  if (found == peers_.end() || found->second.silent) return;
   std::optional<Echoes>& echoes = found->second.echoes;
   const auto sent_ms = static_cast<int64_t>(echo.sent_ms);
-  if (!echoes || sent_ms < 0 || sent_ms > echoes->last_ms) return;
+  if (!echoes || sent_ms < echoes->began_ms || sent_ms > echoes->last_ms) return;
   // As for a late heartbeat. A peer with a queue may soon miss one.
   const RaftTimeouts& timeouts = node_.timeouts_;
   const int64_t needed_ms = std::min(2 * (node_.NowMs() - sent_ms), timeouts.longest_ms());
@@ -86,9 +119,11 @@ void ShardHeartbeats::Add(GroupId group, std::weak_ptr<Listener> listener) {
 }
 
 void ShardHeartbeats::Notify(const std::function<void(Listener&)>& call) {
+  size_t calls = 0;
   std::erase_if(listeners_, [&](const auto& entry) {
     const auto listener = entry.second.lock();
     if (listener != nullptr) call(*listener);
+    if (++calls % kListenersPerStep == 0) NoteProgress();
     return listener == nullptr;
   });
 }
@@ -100,21 +135,24 @@ void ShardHeartbeats::Receive(NodeId from, const NodeHeartbeat& heartbeat) {
   if (heartbeat.sequence != peer.last.sequence + 1) {
     // The sender does not know what was lost. A new epoch of this node wakes its leaders.
     NoteChange(from);
-  } else if (const int64_t gap_ms = now_ms - peer.heard_ms; peer.heard_ms != 0) {
+  } else if (const int64_t gap_ms = now_ms - peer.heartbeat_ms; peer.heartbeat_ms != 0) {
     // A longer gap was an outage.
     const int64_t needed_ms =
         gap_ms < timeouts.longest_ms() ? std::min(2 * gap_ms, timeouts.longest_ms()) : 0;
     peer.slack_ms =
         std::max(peer.slack_ms * (kSlackDecay - 1) / kSlackDecay, needed_ms - timeouts.election_ms);
   }
+  const bool was_silent = peer.silent;
   if (heartbeat.epoch != peer.last.epoch) {
     Notify([from](Listener& listener) { listener.OnPeerChanged(from); });
   } else if (peer.silent) {
-    Notify([from](Listener& listener) { listener.OnPeerExpectsHeartbeats(from); });
+    Notify([from](Listener& listener) { listener.OnPeerBack(from); });
   }
   peer.last = heartbeat;
-  peer.heard_ms = now_ms;
-  peer.silent = false;
+  peer.heartbeat_ms = peer.heard_ms = now_ms;
+  peer.silent = peer.absent = false;
+  // An echo that was sent before the silence has measured that, and no queue.
+  if (was_silent) peer.echoes.reset();
 }
 
 void ShardHeartbeats::OnDisconnected(NodeId id) {
@@ -127,23 +165,35 @@ void ShardHeartbeats::OnDisconnected(NodeId id) {
 
 void ShardHeartbeats::Tick() {
   const int64_t now_ms = node_.NowMs();
-  const auto [election_ms, interval_ms] = node_.timeouts_;
   // After a stall of this node, heartbeats may wait to be read. That excuses one tick.
-  was_late_ = !was_late_ && now_ms - tick_due_ms_ > interval_ms;
-  for (auto& [id, peer] : peers_) {
-    if (peer.echoes && !peer.silent && SendEcho(id, peer.echoes->group, now_ms))
-      peer.echoes->last_ms = now_ms;
-    // The last tick before a follower's election timeout can end.
-    if (was_late_ || peer.silent ||
-        now_ms - peer.heard_ms <= election_ms + peer.slack_ms - interval_ms)
-      continue;
-    peer.silent = true;
-    Notify([silent = id](Listener& listener) { listener.OnPeerSilent(silent); });
-  }
-  node_.OnTick(*this);
-  // All shards tick at the same instants.
-  tick_due_ms_ = now_ms - now_ms % interval_ms + interval_ms;
+  was_late_ = !was_late_ && now_ms - tick_due_ms_ > node_.timeouts_.heartbeat_ms;
+  tick_due_ms_ = node_.NextIntervalMs(now_ms);
   scope_.After((tick_due_ms_ - now_ms) * 1'000'000, [this] { Tick(); });
+
+  NoteProgress();
+  for (auto& [id, peer] : peers_) Watch(id, peer, now_ms);
+}
+
+void ShardHeartbeats::Watch(NodeId id, Peer& peer, int64_t now_ms) {
+  if (peer.silent) {
+    if (peer.absent || now_ms - peer.silent_since_ms < kInSyncMs) return;
+    peer.absent = true;
+    return Notify([id](Listener& listener) { listener.OnPeerAbsent(id); });
+  }
+
+  if (peer.echoes && SendEcho(id, peer.echoes->group, now_ms)) peer.echoes->last_ms = now_ms;
+  if (!IsOverdue(peer, now_ms)) return;
+  peer.heard_ms = std::max(peer.heard_ms, node_.ArrivalMs(id));
+  // The heartbeat may wait behind calls on the main connection, so ask on the shard's own.
+  const auto partition = listeners_.upper_bound(GroupId(0));
+  if (partition != listeners_.end()) MeasureDelay(id, partition->first);
+
+  // The last tick before a follower's election timeout can end.
+  const auto [election_ms, interval_ms] = node_.timeouts_;
+  if (was_late_ || now_ms - peer.heard_ms <= election_ms + peer.slack_ms - interval_ms) return;
+  peer.silent = true;
+  peer.silent_since_ms = now_ms;
+  Notify([id](Listener& listener) { listener.OnPeerSilent(id); });
 }
 
 ShardHeartbeats& NodeHeartbeats::AddShard(env::Executor& loop) {
@@ -166,7 +216,17 @@ void NodeHeartbeats::NoteDisconnected(NodeId peer) {
     shard->scope_.Post([&one = *shard, peer] { one.OnDisconnected(peer); });
 }
 
-void NodeHeartbeats::OnTick(const ShardHeartbeats& shard) {
+void NodeHeartbeats::NoteArrival(NodeId peer) {
+  const base::MutexLock lock(mutex_);
+  arrivals_ms_[peer] = NowMs();
+}
+
+int64_t NodeHeartbeats::ArrivalMs(NodeId peer) {
+  const base::MutexLock lock(mutex_);
+  return arrivals_ms_[peer];
+}
+
+void NodeHeartbeats::OnProgress(const ShardHeartbeats& shard) {
   std::vector<NodeId> announced;
   {
     const base::MutexLock lock(mutex_);

@@ -5,6 +5,9 @@
 // says that no Wake was lost. After a new epoch or a silence, the groups fall back to their own
 // heartbeats. So quiescence delays no failover, and Raft's safety does not depend on it.
 //
+// A busy shard sends the heartbeat from the middle of its work. While a heartbeat is overdue, any
+// message of that node to a shard is a sign of life, too (docs/adr/0097).
+//
 // Heartbeats that arrive late show that a node is overloaded. The timeouts for it then grow for a
 // while, because elections would add to the load (docs/adr/0059).
 //
@@ -41,7 +44,11 @@ class ShardHeartbeats {
     // The replica on `peer` may have changed. HeardMs is still that of the heartbeat before.
     virtual void OnPeerChanged(NodeId peer) = 0;
     virtual void OnPeerSilent(NodeId peer) = 0;
-    // The peer has got a new epoch from this node, or is back: its followers expect heartbeats.
+    // The peer has been silent for kInSyncMs.
+    virtual void OnPeerAbsent(NodeId peer) = 0;
+    // The peer is heard again, and no message was lost. SilentSinceMs is still that of its silence.
+    virtual void OnPeerBack(NodeId peer) = 0;
+    // The peer has got a new epoch from this node: its followers expect heartbeats.
     virtual void OnPeerExpectsHeartbeats(NodeId peer) = 0;
   };
 
@@ -51,12 +58,18 @@ class ShardHeartbeats {
   void Receive(NodeId from, const NodeHeartbeat& heartbeat);
   // As NodeHeartbeats::NoteChange.
   void NoteChange(NodeId peer);
+  // A message of one of the shard's groups has come from `peer`.
+  void NoteMessageFrom(NodeId peer);
+  // The shard has finished a step of its work. It then counts as running, although its timers wait.
+  void NoteProgress();
   void Stop() { scope_.Stop(); }
 
   // False for a node that is silent, or whose version sends no node heartbeats.
   bool Hears(NodeId peer) const;
-  // Of its last heartbeat, on the monotonic clock; 0 before the first.
+  // Of its last sign of life, on the monotonic clock; 0 before the first heartbeat.
   int64_t HeardMs(NodeId peer) const;
+  // When it was found silent; nullopt if it is heard, or has never been.
+  std::optional<int64_t> SilentSinceMs(NodeId peer) const;
   // For a follower of `peer`; with 0, for any other replica.
   int64_t ElectionTimeoutMs(NodeId peer) const;
 
@@ -74,26 +87,33 @@ class ShardHeartbeats {
   friend class NodeHeartbeats;
   // The outstanding echoes to one peer, and when the first and the last were sent.
   struct Echoes {
-    GroupId group;  // selects the connection
+    GroupId group;         // selects the connection
+    int64_t began_ms = 0;  // replies to earlier echoes are ignored
     int64_t first_ms = 0;
     int64_t last_ms = 0;
   };
   struct Peer {
     NodeHeartbeat last;
-    int64_t heard_ms = 0;
+    int64_t heartbeat_ms = 0;  // when `last` came
+    int64_t heard_ms = 0;      // the same, or the time of a later sign of life
     bool silent = true;
+    int64_t silent_since_ms = 0;
+    bool absent = false;   // the listeners were told
     int64_t slack_ms = 0;  // added to the election timeout
     std::optional<Echoes> echoes;
   };
 
   void Tick();
+  void Watch(NodeId id, Peer& peer, int64_t now_ms);
+  bool IsOverdue(const Peer& peer, int64_t now_ms) const;
   bool SendEcho(NodeId peer, GroupId group, int64_t now_ms);
   void OnDisconnected(NodeId id);
   void Notify(const std::function<void(Listener&)>& call);
 
   NodeHeartbeats& node_;
   env::Scope scope_;
-  int64_t tick_due_ms_ = 0;
+  int64_t tick_due_ms_ = 0;  // 0 before the first tick
+  int64_t progress_due_ms_ = 0;
   bool was_late_ = false;  // the last tick
   std::map<NodeId, Peer> peers_;
   std::map<GroupId, std::weak_ptr<Listener>> listeners_;
@@ -116,13 +136,20 @@ class NodeHeartbeats {
   void NoteChange(NodeId peer);
   // The same. A peer whose connection has ended is not merely slow.
   void NoteDisconnected(NodeId peer);
+  // A heartbeat of the peer is on its way to the shards, which may be busy.
+  void NoteArrival(NodeId peer);
 
  private:
   friend class ShardHeartbeats;
 
   int64_t NowMs() const { return clock_.MonotonicNs() / 1'000'000; }
-  // Sends a heartbeat if all other shards have ticked since the last one.
-  void OnTick(const ShardHeartbeats& shard);
+  // The same instant for all shards.
+  int64_t NextIntervalMs(int64_t now_ms) const {
+    return now_ms - now_ms % timeouts_.heartbeat_ms + timeouts_.heartbeat_ms;
+  }
+  int64_t ArrivalMs(NodeId peer);
+  // Sends a heartbeat if all other shards have made progress since the last one.
+  void OnProgress(const ShardHeartbeats& shard);
 
   const env::Clock& clock_;
   PeerLink& link_;
@@ -135,6 +162,7 @@ class NodeHeartbeats {
   uint64_t sequence_ CAIRN_GUARDED_BY(mutex_) = 0;
   std::set<NodeId> changed_ CAIRN_GUARDED_BY(mutex_);            // since the last heartbeat
   std::map<NodeId, uint64_t> changes_ CAIRN_GUARDED_BY(mutex_);  // added to epoch_
+  std::map<NodeId, int64_t> arrivals_ms_ CAIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace cairn::consensus

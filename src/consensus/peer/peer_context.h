@@ -61,6 +61,9 @@ struct PeerContext {
     const auto encode = [&](env::SliceBuffer& to) { return EncodeMessage(group, message, to); };
     const bool sent = channel != nullptr && channel->Append(encode, limit, urgency);
     (sent ? messages_sent : messages_refused).fetch_add(1, std::memory_order_relaxed);
+    // The write is relayed, so it would wait until a busy shard has finished its turn. Any posted
+    // task wakes the loop.
+    if (sent && std::holds_alternative<NodeHeartbeat>(message)) deps.loop->Post([] {});
     return sent;
   }
 

@@ -72,12 +72,14 @@ void PeerOutbox::Quiesce(Urgency urgency) {
 
 void PeerOutbox::Wake() {
   answered_since_wake_ = false;
+  woken_ms_ = NowMs();
   if (std::exchange(quiesced_, false) && cursor_) SendHeartbeat(Urgency::kSoon);
 }
 
 void PeerOutbox::OnResult(const AppendEntriesResult& result, Index match) {
   if (closed_) return;
   has_answered_ = answered_since_wake_ = true;
+  answered_ms_ = NowMs();
   quiesced_ = false;
   asked_ms_.reset();
   match_ = match;

@@ -15,6 +15,7 @@
 // Belongs to the shard's loop.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -64,8 +65,7 @@ class PeerOutbox : public std::enable_shared_from_this<PeerOutbox> {
       : dependencies_(dependencies), options_(options) {}
 
   // The core's messages. `urgency` is that of a heartbeat; entries are always urgent.
-  // Messages to the follower are queued for `delay_ms`, so it gets at most one heartbeat in that
-  // time.
+  // The follower gets at most one heartbeat in `delay_ms`.
   void Push(const AppendEntries& range, Urgency urgency, int64_t delay_ms = 0);
   void Push(InstallSnapshot snapshot);
   // Sends the commit index, unless entries will carry it.
@@ -78,6 +78,7 @@ class PeerOutbox : public std::enable_shared_from_this<PeerOutbox> {
   // Sends a Quiesce, unless that was the last message. Requires MayQuiesceAt.
   void Quiesce(Urgency urgency);
   bool quiesced() const { return quiesced_; }
+  bool IsQuiescedAt(Index last) const { return quiesced_ && match_ == last; }
   // The follower may have changed. It gets a heartbeat if it was quiesced.
   void Wake();
   // The follower misses its leader, and gets a heartbeat.
@@ -100,6 +101,11 @@ class PeerOutbox : public std::enable_shared_from_this<PeerOutbox> {
   bool refers() const { return refers_; }
   // How long the follower has left messages unanswered; 0: it owes no answer.
   int64_t SilentMs() const { return asked_ms_ ? NowMs() - *asked_ms_ : 0; }
+  // The same, but since the last Wake at most.
+  int64_t SilentSinceWakeMs() const { return std::min(SilentMs(), NowMs() - woken_ms_); }
+  // The times of the last answer and the last message; 0 before the first.
+  int64_t answered_ms() const { return answered_ms_; }
+  int64_t sent_ms() const { return sent_ms_.value_or(0); }
 
  private:
   // The entries after `sent` and up to `wanted` are still to be sent.
@@ -160,7 +166,9 @@ class PeerOutbox : public std::enable_shared_from_this<PeerOutbox> {
   bool refers_ = false;
   std::optional<int64_t> asked_ms_;  // of the first message since the last answer
   std::optional<int64_t> sent_ms_;   // of the last message at this cursor
-  uint64_t messages_ = 0;            // that the link has taken
+  int64_t answered_ms_ = 0;
+  int64_t woken_ms_ = 0;
+  uint64_t messages_ = 0;  // that the link has taken
 
   base::LazyDeque<Unacknowledged> window_;  // reserved in the budget
   std::vector<log::Entry> held_;            // the next message, waiting for the window

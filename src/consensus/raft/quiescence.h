@@ -27,9 +27,10 @@ class Quiescence {
 
   // The leader has no timer.
   bool sleeps() const { return sleeps_; }
-  void SetSleeps(bool sleeps) { sleeps_ = sleeps; }
-  // `on_wake` is called once, by the next Wake or NoteChange.
+  void Sleep() { sleeps_ = true; }
+  // `on_wake` is called once, by the next Wake, NoteChange or CallWatcher.
   void Watch(std::function<void()> on_wake) { on_wake_ = std::move(on_wake); }
+  void CallWatcher();
   // Returns true if the leader was asleep.
   bool Wake(int64_t now_ms);
   int64_t woken_ms() const { return woken_ms_; }
@@ -52,8 +53,6 @@ class Quiescence {
   int64_t LeaderHeardMs(int64_t node_heard_ms, int64_t patience_ms) const;
 
  private:
-  void CallWatcher();
-
   bool sleeps_ = false;
   int64_t woken_ms_ = 0;
   std::function<void()> on_wake_;

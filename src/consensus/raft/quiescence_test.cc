@@ -43,7 +43,7 @@ TEST(QuiescenceStateTest, AChangeNamesEachRelyingPeerOnce) {
 TEST(QuiescenceStateTest, ALeaderWakesOnceAndCallsItsWatcherOnce) {
   Quiescence quiescence;
   int calls = 0;
-  quiescence.SetSleeps(true);
+  quiescence.Sleep();
   quiescence.Watch([&calls] { ++calls; });
 
   EXPECT_TRUE(quiescence.Wake(10));

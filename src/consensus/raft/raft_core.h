@@ -185,6 +185,10 @@ class RaftCore {
   // The leader, or on a leader the followers, were alive at `at_ms` although the group exchanged no
   // message. The timer never moves back.
   virtual void RestartElectionTimer(int64_t at_ms) = 0;
+  // On a leader: a quiesced follower is known to be unchanged, as if it had answered a heartbeat.
+  virtual void NoteContact(NodeId follower, int64_t now_ms) = 0;
+  // A follower names its leader no longer, although it does not stand for election yet.
+  virtual void ForgetLeader() = 0;
   // Replaces the timeout for elections, the leader's check of its quorum, and transfers. The
   // running timer keeps its start.
   virtual void SetElectionTimeout(int64_t timeout_ms) = 0;
@@ -238,6 +242,8 @@ class RaftCore {
   // ---- what it knows ----
 
   virtual int64_t deadline_ms() const = 0;  // when Tick is due
+  // A Tick would ask other voters for their votes.
+  virtual bool IsElectionDue(int64_t now_ms) const = 0;
   virtual RaftState state() const = 0;
   virtual Term term() const = 0;
   virtual NodeId leader() const = 0;

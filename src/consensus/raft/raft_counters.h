@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "consensus/raft/changed_groups.h"
 #include "consensus/raft/decision_log.h"
 #include "consensus/raft/disk_reserve.h"
 #include "consensus/raft/slow_disk_mark.h"
@@ -38,9 +39,11 @@ struct RaftCounters {
   std::function<std::string(NodeId)>
       node_text;  // with its name; set before the first use, or empty
   std::shared_ptr<telemetry::DutyTable> duties;  // set before the first use; may be null
-  // Rises after a replica has changed its phase or leader, and after a log has found damage. Shared
-  // with the logs.
-  const std::shared_ptr<std::atomic<uint64_t>> changes = std::make_shared<std::atomic<uint64_t>>(0);
+  // A replica has changed its phase or leader, or has begun to serve.
+  ChangedGroups changed_groups;
+  // Rises after a log has found damage. Shared with the logs.
+  const std::shared_ptr<std::atomic<uint64_t>> damage_finds =
+      std::make_shared<std::atomic<uint64_t>>(0);
 };
 
 }  // namespace cairn::consensus

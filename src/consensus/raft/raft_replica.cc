@@ -97,7 +97,7 @@ void RaftReplica::StartCore(const CoreState& state) {
   }
   fault_ = absl::OkStatus();
   failure_ = absl::OkStatus();
-  ++*dependencies_.counters->changes;
+  dependencies_.counters->changed_groups.Note(group());
   if (alone) PublishCommitted();
   Drain(ReasonsFor(ElectionReasons::Event::kStart));
 }
@@ -122,7 +122,7 @@ void RaftReplica::PublishConflict() {
     const base::MutexLock lock(mutex_);
     conflict_ = found;
   }
-  if (is_new) ++*dependencies_.counters->changes;
+  if (is_new) dependencies_.counters->changed_groups.Note(group());
 }
 
 // ---- requests ----
@@ -345,6 +345,7 @@ ReplicaStatus RaftReplica::Status() const {
 
 void RaftReplica::Drain(const std::optional<ElectionReasons>& reasons) {
   CAIRN_DCHECK_ON(*dependencies_.loop);
+  if (dependencies_.heartbeats != nullptr) dependencies_.heartbeats->NoteProgress();
   if (recovered_alone()) recovered_alone_ = core_->configuration().voter_count() <= 1;
   if (awaits_lost_entries()) awaits_lost_entries_ = core_->awaits_lost_entries();
   if (core_->conflict()) PublishConflict();
@@ -518,8 +519,8 @@ void RaftReplica::OnStateChanged(const StateChanged& change) {
     dependencies_.counters->elections.Add();
     ++failed_elections_;
   }
-  if (change.leader.value() != 0) failed_elections_ = 0;
-  ++*dependencies_.counters->changes;
+  if (change.leader.value() != 0) failed_elections_ = elections_in_a_row_ = 0;
+  dependencies_.counters->changed_groups.Note(group());
   if (old != change.leader && change.leader.value() != 0) {
     dependencies_.counters->leader_changes.Add();
   }

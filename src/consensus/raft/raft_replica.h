@@ -32,6 +32,7 @@
 #include "consensus/peer/outbox_source.h"
 #include "consensus/peer/peer_link.h"
 #include "consensus/raft/append_times.h"
+#include "consensus/raft/attempt_queue.h"
 #include "consensus/raft/election_reasons.h"
 #include "consensus/raft/follower_backlog.h"
 #include "consensus/raft/group_commit.h"
@@ -82,6 +83,9 @@ class RaftReplica final : public Replica,
     ShardHeartbeats* heartbeats = nullptr;  // null: the group never quiesces
     // For the entries that a follower has received and not written. Null: there is no limit.
     base::MemoryPool* unwritten_memory = nullptr;
+    // Those of the shard, which require `heartbeats`. Null: the replica never waits for its turn.
+    AttemptQueue* elections = nullptr;
+    AttemptQueue* transfers = nullptr;
   };
   struct Options {
     GroupId group;
@@ -117,6 +121,10 @@ class RaftReplica final : public Replica,
   // As RaftCore::ChangeConfiguration and Transfer. The decision log gets the `reason`.
   absl::Status ChangeConfiguration(const Configuration& to);
   absl::Status Transfer(NodeId to, std::string_view reason = "an operator has asked for it");
+  // A Transfer that waits for a place in the shard's queue. A later call replaces one that still
+  // waits. It reports no error, so call it again while it is due. `reason` is a literal.
+  void TransferInTurn(NodeId to, std::string_view reason);
+  void CancelWaitingTransfer();
   // Appends an entry without content. Status then tells which members have synced it, until
   // EndSyncProof, or until the members or the leader change. Errors: as RaftCore::ProposeBarrier.
   absl::Status BeginSyncProof();
@@ -195,6 +203,8 @@ class RaftReplica final : public Replica,
   // ---- ShardHeartbeats::Listener ----
   void OnPeerChanged(NodeId peer) override;
   void OnPeerSilent(NodeId peer) override;
+  void OnPeerAbsent(NodeId peer) override;
+  void OnPeerBack(NodeId peer) override;
   void OnPeerExpectsHeartbeats(NodeId peer) override;
 
  private:
@@ -207,6 +217,17 @@ class RaftReplica final : public Replica,
     // A leader rejects writes during a transfer, so it does not repeat a failed one sooner.
     base::Backoff pauses_ms{10'000, 300'000};
     int64_t until_ms = 0;
+  };
+  // An election or a transfer that has a place in an AttemptQueue, or waits for one.
+  struct Attempt {
+    AttemptQueue::Ticket ticket = 0;  // 0: there is none
+    bool has_begun = false;
+    int64_t since_ms = 0;  // of its beginning, or else of its wait
+  };
+  struct PlannedTransfer {
+    NodeId to;
+    Term term;
+    std::string_view reason;
   };
   struct ProofEntry {
     Term term;
@@ -264,6 +285,19 @@ class RaftReplica final : public Replica,
   std::optional<SyncProof> CurrentProof() const;
   NodeId BestSuccessor() const;
 
+  // ---- raft_replica_attempts.cc ----
+  // False if the core's next Tick would begin an election that has no place yet.
+  bool AdmitElection();
+  void OnElectionAdmitted();
+  bool ElectionNeedsItsPlace() const;
+  void EndElection();
+  void OnTransferAdmitted();
+  void BeginPlannedTransfer();
+  bool TransferNeedsItsPlace() const;
+  void EndTransfer();
+  // Frees the places that are no longer needed. Returns when the timer is due instead of `due_ms`.
+  int64_t ReviewAttempts(int64_t due_ms);
+
   // ---- raft_replica_backlog.cc ----
   void StoreOrDelay(StoreEntries store);
   // Stores what is due by then, and sets a timer for the rest.
@@ -283,10 +317,19 @@ class RaftReplica final : public Replica,
   bool HearsNodeOf(NodeId peer) const;
   // Quiesces the follower with the same message, if nothing else is pending.
   void AnnounceCommitTo(NodeId node, PeerOutbox& outbox);
-  // True if the leader needs no timer until its next event.
+  // When the follower's node fell silent, if the follower has not answered since.
+  std::optional<int64_t> AbsentSinceMs(NodeId node, const PeerOutbox& outbox) const;
+  // As PeerOutbox::SilentMs, but the silence of the node counts even if no answer is owed.
+  int64_t SilentMs(NodeId node, const PeerOutbox& outbox) const;
+  // True if an idle leader need not send this follower heartbeats.
+  bool IsAtRest(NodeId node, const PeerOutbox& outbox) const;
+  bool HearsMajority() const;
+  // Quiesces each follower that is ready. True if the leader needs no timer until its next event.
   bool QuiesceAsLeader();
   void WakeAsLeader();
   void WakeOutbox(NodeId node);
+  // On a follower that trusts its leader, from the time at which that node was last heard.
+  void RunElectionTimer();
   void ReceiveQuiesce(NodeId from, const Quiesce& quiesce);
 
   // ---- raft_replica_timer.cc ----
@@ -299,6 +342,10 @@ class RaftReplica final : public Replica,
   void CreditNodeHeartbeats();
   // Tells the core of a leader when the nodes of a majority were last heard.
   void CreditFollowers();
+  // The shortest time between two heartbeats to a follower that is slow to answer.
+  int64_t HeartbeatPauseMs(NodeId node, const PeerOutbox& outbox) const;
+  // When an idle leader may send its next heartbeat; 0 for any other replica.
+  int64_t NextHeartbeatMs() const;
   // Lets the shard measure the delay to each peer whose answer is overdue.
   void MeasureDelays();
   // As ShardHeartbeats::DelayMs.
@@ -358,6 +405,10 @@ class RaftReplica final : public Replica,
   Quiescence quiescence_;
   int failed_elections_ = 0;  // in a row, including the current one
   bool timer_was_late_ = false;
+  Attempt election_;
+  int elections_in_a_row_ = 0;  // with pre-votes, since a leader was last known
+  Attempt transfer_;
+  PlannedTransfer planned_transfer_;
 
   // The next offset after the core's log and the batches of the current proposal.
   Offset next_offset_;

@@ -79,8 +79,9 @@ void RaftReplica::PublishCommitted() {
   if (core_ != nullptr && core_->may_read() && readable == commit_index_) {
     may_read_.store(true, std::memory_order_release);
   }
-  if (core_ != nullptr && core_->own_term_committed() && readable == commit_index_) {
+  if (core_ != nullptr && core_->own_term_committed() && readable == commit_index_ && !serves()) {
     serves_.store(true, std::memory_order_release);
+    dependencies_.counters->changed_groups.Note(group());
   }
   for (auto it = reads_.begin(); it != reads_.end();) {
     if (it->second.index && *it->second.index <= readable) {

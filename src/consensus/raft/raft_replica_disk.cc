@@ -231,6 +231,8 @@ void RaftReplica::Enter(ReplicaPhase phase) {
   CAIRN_DCHECK_ON(*dependencies_.loop);
   CAIRN_CHECK(MayFollow(phase_, phase), "a replica's phases follow their table");
   phase_ = phase;
+  EndElection();
+  EndTransfer();
   NoteChange();
 }
 
@@ -255,7 +257,7 @@ void RaftReplica::LetGo(ReplicaPhase phase, const absl::Status& why) {
   closed_.store(phase == ReplicaPhase::kClosed, std::memory_order_release);
   // Who votes alone leads again as soon as there is space, and knows meanwhile where its log ends.
   if (phase != ReplicaPhase::kFull) leader_.store(0, std::memory_order_release);
-  ++*dependencies_.counters->changes;
+  dependencies_.counters->changed_groups.Note(group());
   for (auto& [token, read] : std::exchange(reads_, {})) read.done(failure_);
   owner_.OnAbandoned(failure_);
   traces_.Abandon(failure_);

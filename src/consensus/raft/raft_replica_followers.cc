@@ -45,7 +45,7 @@ FollowerSync RaftReplica::SyncOf(NodeId node) const {
   if (node == options_.self) return FollowerSync::kInSync;
   const auto outbox = outboxes_.find(node);
   const bool asked = outbox != outboxes_.end();
-  if (asked && outbox->second->SilentMs() >= kInSyncMs) return FollowerSync::kBehind;
+  if (asked && SilentMs(node, *outbox->second) >= kInSyncMs) return FollowerSync::kBehind;
   if (*match >= append_times_.DueIndex(core_->last_index(), NowMs())) return FollowerSync::kInSync;
   return asked && outbox->second->has_answered() ? FollowerSync::kBehind : FollowerSync::kUnknown;
 }
@@ -103,7 +103,7 @@ NodeId RaftReplica::BestSuccessor() const {
   const Configuration configuration = core_->configuration();
   for (const auto& [node, outbox] : outboxes_) {
     if (!configuration.IsVoter(node) || SyncOf(node) != FollowerSync::kInSync) continue;
-    const std::pair rank(outbox->SilentMs() < options_.timeouts.election_ms,
+    const std::pair rank(SilentMs(node, *outbox) < options_.timeouts.election_ms,
                          core_->MatchIndex(node).value_or(Index()));
     if (best.value() != 0 && rank <= best_rank) continue;
     best = node;

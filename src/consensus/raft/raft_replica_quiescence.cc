@@ -41,36 +41,55 @@ void RaftReplica::AnnounceCommitTo(NodeId node, PeerOutbox& outbox) {
   outbox.AnnounceCommit();
 }
 
-// A follower on a silent node is left out once it has left the in-sync list. Its node's next
-// heartbeat wakes the group.
-bool RaftReplica::QuiesceAsLeader() {
-  const auto is_at_rest = [this](const auto& outbox) {
-    return HearsNodeOf(outbox.first) ? outbox.second->MayQuiesceAt(core_->last_index())
-                                     : outbox.second->SilentMs() >= kInSyncMs;
-  };
-  if (!options_.quiesces || dependencies_.heartbeats == nullptr || !Runs() || outboxes_.empty() ||
-      !outputs_.empty() || !core_->IsIdle() || !std::ranges::all_of(outboxes_, is_at_rest)) {
-    return false;
-  }
+std::optional<int64_t> RaftReplica::AbsentSinceMs(NodeId node, const PeerOutbox& outbox) const {
+  if (!options_.quiesces || dependencies_.heartbeats == nullptr) return std::nullopt;
+  const std::optional<int64_t> since_ms = dependencies_.heartbeats->SilentSinceMs(node);
+  return since_ms && outbox.answered_ms() < *since_ms ? since_ms : std::nullopt;
+}
+
+int64_t RaftReplica::SilentMs(NodeId node, const PeerOutbox& outbox) const {
+  const std::optional<int64_t> since_ms = AbsentSinceMs(node, outbox);
+  return std::max(outbox.SilentMs(), since_ms ? NowMs() - *since_ms : 0);
+}
+
+// A follower that answers although its node sends no heartbeats needs those of the group.
+bool RaftReplica::IsAtRest(NodeId node, const PeerOutbox& outbox) const {
+  if (HearsNodeOf(node)) return outbox.IsQuiescedAt(core_->last_index());
+  return AbsentSinceMs(node, outbox).has_value() || outbox.SilentMs() >= kInSyncMs;
+}
+
+bool RaftReplica::HearsMajority() const {
   const Configuration configuration = core_->configuration();
   const auto live = std::ranges::count_if(outboxes_, [&](const auto& outbox) {
     return configuration.IsVoter(outbox.first) && HearsNodeOf(outbox.first);
   });
-  if (outboxes_.size() + 1 != configuration.members().size() ||
-      static_cast<size_t>(live) < configuration.voter_count() / 2) {
+  return static_cast<size_t>(live) >= configuration.voter_count() / 2;
+}
+
+// A follower on a silent node is left out. That node's next heartbeat wakes the group if need be.
+bool RaftReplica::QuiesceAsLeader() {
+  if (!options_.quiesces || dependencies_.heartbeats == nullptr || !Runs() || outboxes_.empty() ||
+      !outputs_.empty() || !core_->IsIdle()) {
     return false;
   }
-  bool sleeps = true;
+
+  bool all_rest = true;
   for (const auto& [node, outbox] : outboxes_) {
-    if (HearsNodeOf(node)) {
+    if (HearsNodeOf(node) && outbox->MayQuiesceAt(core_->last_index())) {
       outbox->Quiesce(Urgency::kSoon);
-      sleeps = sleeps && outbox->quiesced();
-    } else {
-      outbox->Park();
     }
+    all_rest = all_rest && IsAtRest(node, *outbox);
   }
-  quiescence_.SetSleeps(sleeps);
-  return sleeps;
+  if (!all_rest || outboxes_.size() + 1 != core_->configuration().members().size() ||
+      !HearsMajority()) {
+    return false;
+  }
+
+  for (const auto& [node, outbox] : outboxes_) {
+    if (!HearsNodeOf(node)) outbox->Park();
+  }
+  quiescence_.Sleep();
+  return true;
 }
 
 bool RaftReplica::WatchSleep(std::function<void()> on_wake) {
@@ -109,8 +128,17 @@ void RaftReplica::ReceiveQuiesce(NodeId from, const Quiesce& quiesce) {
 }
 
 void RaftReplica::StopRelyingOn(NodeId peer) {
-  OnPeerSilent(peer);
+  if (Runs() && quiescence_.trusted_leader() == peer) {
+    RunElectionTimer();
+  } else if (Runs()) {
+    WakeOutbox(peer);
+  }
   quiescence_.Distrust(peer);
+}
+
+void RaftReplica::RunElectionTimer() {
+  CreditNodeHeartbeats();
+  ArmTimer();
 }
 
 // ---- ShardHeartbeats::Listener ----
@@ -123,12 +151,24 @@ void RaftReplica::OnPeerChanged(NodeId peer) {
   StopRelyingOn(peer);
 }
 
-// A follower stays quiesced, in case the heartbeats resume before its timer ends.
+// A follower stays quiesced, in case the heartbeats resume before its timer ends. A leader sleeps
+// on while it hears a majority.
 void RaftReplica::OnPeerSilent(NodeId peer) {
   if (!Runs()) return;
-  if (quiescence_.trusted_leader() != peer) return WakeOutbox(peer);
-  CreditNodeHeartbeats();
-  ArmTimer();
+  if (quiescence_.trusted_leader() == peer) return RunElectionTimer();
+  if (outboxes_.contains(peer) && !HearsMajority()) WakeOutbox(peer);
+}
+
+// The follower has left the in-sync list.
+void RaftReplica::OnPeerAbsent(NodeId peer) {
+  if (outboxes_.contains(peer)) quiescence_.CallWatcher();
+}
+
+void RaftReplica::OnPeerBack(NodeId peer) {
+  const auto outbox = outboxes_.find(peer);
+  if (!Runs() || outbox == outboxes_.end()) return;
+  if (!outbox->second->IsQuiescedAt(core_->last_index())) return WakeOutbox(peer);
+  if (SyncOf(peer) != FollowerSync::kInSync) quiescence_.CallWatcher();
 }
 
 void RaftReplica::OnPeerExpectsHeartbeats(NodeId peer) {

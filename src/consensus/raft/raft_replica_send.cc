@@ -34,10 +34,14 @@ void RaftReplica::Send(SendMessage send) {
     return;
   }
   if (append != nullptr) {
+    PeerOutbox& outbox = OutboxOf(send.to);
+    if (append->count == 0 && outbox.IsQuiescedAt(append->prev_index) && HearsNodeOf(send.to)) {
+      return;
+    }
     // So do the heartbeats.
     const bool routine = append->count == 0 && core_->own_term_committed();
-    return OutboxOf(send.to).Push(*append, routine ? Urgency::kSoon : Urgency::kNow,
-                                  DelayMs(send.to));
+    return outbox.Push(*append, routine ? Urgency::kSoon : Urgency::kNow,
+                       HeartbeatPauseMs(send.to, outbox));
   }
   const log::LogStart first = log_->first();
   // Retention was faster; the core will send it again.

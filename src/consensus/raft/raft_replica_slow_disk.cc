@@ -29,7 +29,7 @@ NodeId RaftReplica::SuccessorInTurn(uint64_t turn) const {
   std::vector<NodeId> candidates;
   const Configuration configuration = core_->configuration();
   for (const auto& [node, outbox] : outboxes_) {
-    if (configuration.IsVoter(node) && outbox->SilentMs() < options_.timeouts.election_ms &&
+    if (configuration.IsVoter(node) && SilentMs(node, *outbox) < options_.timeouts.election_ms &&
         core_->MatchIndex(node).value_or(Index()) >= core_->commit_index()) {
       candidates.push_back(node);
     }

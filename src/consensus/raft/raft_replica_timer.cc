@@ -22,6 +22,9 @@ constexpr int kElectionsWithoutBackoff = 2;
 constexpr int kMaxElectionDoublings = 3;
 // An election takes two round trips, and should end before the next candidate's timeout.
 constexpr int64_t kDelaysPerTimeout = 4;
+// A follower that does not answer gets its next heartbeat after this part of its silence. So a
+// node that opens thousands of replicas is not kept busy with heartbeats for the others.
+constexpr int64_t kSilencePerPause = 4;
 
 }  // namespace
 
@@ -74,6 +77,27 @@ int64_t RaftReplica::QuorumDelayMs() const {
   return delays_ms[needed - 1];
 }
 
+int64_t RaftReplica::HeartbeatPauseMs(NodeId node, const PeerOutbox& outbox) const {
+  if (!options_.quiesces || !HearsNodeOf(node)) return 0;
+  const int64_t backoff_ms =
+      std::min(outbox.SilentSinceWakeMs() / kSilencePerPause, 2 * options_.timeouts.election_ms);
+  return std::max(DelayMs(node), backoff_ms);
+}
+
+// Thousands of timers that only wait for a slow node would starve this one.
+int64_t RaftReplica::NextHeartbeatMs() const {
+  if (!Runs() || core_->state() != RaftState::kLeader || !core_->IsIdle()) return 0;
+  std::optional<int64_t> next_ms;
+  for (const auto& [node, outbox] : outboxes_) {
+    if (IsAtRest(node, *outbox)) continue;
+    const int64_t pause_ms = HeartbeatPauseMs(node, *outbox);
+    if (outbox->SilentMs() == 0 || pause_ms <= options_.timeouts.heartbeat_ms) return 0;
+    const int64_t due_ms = outbox->sent_ms() + std::min(pause_ms, options_.timeouts.longest_ms());
+    next_ms = std::min(next_ms.value_or(due_ms), due_ms);
+  }
+  return next_ms.value_or(0);
+}
+
 void RaftReplica::MeasureDelays() {
   if (!options_.quiesces || dependencies_.heartbeats == nullptr) return;
   for (const auto& [node, outbox] : outboxes_) {
@@ -95,6 +119,10 @@ void RaftReplica::CreditNodeHeartbeats() {
 }
 
 void RaftReplica::CreditFollowers() {
+  for (const auto& [node, outbox] : outboxes_) {
+    if (outbox->quiesced() && HearsNodeOf(node)) core_->NoteContact(node, NowMs());
+  }
+
   const auto is_late = [this](const auto& outbox) {
     return std::max(outbox.second->SilentMs(), DelayMs(outbox.first)) >
            options_.timeouts.heartbeat_ms;
@@ -132,7 +160,9 @@ void RaftReplica::ArmTimer() {
   const int64_t timeout_ms = ElectionTimeoutMs();
   core_->SetElectionTimeout(timeout_ms);
   // The core of a woken leader takes its heartbeats for overdue.
-  const int64_t due = RoundUpDeadline(std::max(core_->deadline_ms(), quiescence_.woken_ms() + 1));
+  const int64_t wanted_ms =
+      std::max({core_->deadline_ms(), quiescence_.woken_ms() + 1, NextHeartbeatMs()});
+  const int64_t due = RoundUpDeadline(ReviewAttempts(wanted_ms));
   if (timer_ != 0 && timer_ms_ <= due) return;  // it fires early and is set again
   dependencies_.loop->Cancel(timer_);
   timer_ms_ = due;
@@ -152,7 +182,11 @@ void RaftReplica::OnTimer() {
   const int64_t late_ms = NowMs() - std::exchange(timer_ms_, INT64_MAX);
   timer_was_late_ = !timer_was_late_ && late_ms > options_.timeouts.heartbeat_ms;
   if (!Runs() && phase_ != ReplicaPhase::kStepsAside) return;
-  if (HearsNodeOf(quiescence_.quiesced_by()) || QuiesceAsLeader()) return;
+  if (HearsNodeOf(quiescence_.quiesced_by()) || QuiesceAsLeader()) {
+    EndElection();
+    if (transfer_.has_begun) EndTransfer();
+    return;
+  }
   CreditNodeHeartbeats();
   CreditFollowers();
   const int64_t timeout_ms = ElectionTimeoutMs();
@@ -165,7 +199,7 @@ void RaftReplica::OnTimer() {
     core_->RestartElectionTimer(NowMs());
   core_->OnDiskProgress(dependencies_.group_commit->progress_ms(*log_));
   const auto reasons = ReasonsFor(ElectionReasons::Event::kTimer);
-  core_->Tick(NowMs());
+  if (AdmitElection()) core_->Tick(NowMs());
   Drain(reasons);
   MeasureDelays();
 }

@@ -10,15 +10,14 @@
 namespace cairn::sim {
 namespace {
 
-class OverloadTest : public SimClusterTest {
+class OverloadTest : public SimClusterTest, public testing::WithParamInterface<uint64_t> {
  protected:
   static constexpr size_t kPartitions = 300;
   // About 100 messages per second, a tenth of what the woken groups of a shard would send.
   static constexpr uint64_t kStreamBytesPerSecond = 6'000;
 
-  // The limit also applies to the main connections. In about half of all seeds, leaders are lost
-  // again later in the run.
-  OverloadTest() : SimClusterTest(/*seed=*/2) {}
+  // The limit also applies to the main connections.
+  OverloadTest() : SimClusterTest(/*seed=*/GetParam()) {}
 
   void SetUp() override {
     SimClusterTest::SetUp();
@@ -45,7 +44,7 @@ class OverloadTest : public SimClusterTest {
   std::vector<GroupId> groups_;
 };
 
-TEST_F(OverloadTest, AFailoverOnCongestedConnectionsEndsAfterFewElections) {
+TEST_P(OverloadTest, AFailoverOnCongestedConnectionsEndsAfterFewElections) {
   world_.network.SetStreamSpeed(kStreamBytesPerSecond);
   const uint64_t before = Elections();
   cluster_.machine(0).Crash(false);
@@ -58,6 +57,8 @@ TEST_F(OverloadTest, AFailoverOnCongestedConnectionsEndsAfterFewElections) {
   EXPECT_TRUE(RunUntil([&] { return Offline() == 0; }));
   EXPECT_LT(Elections() - before, 3 * kPartitions);
 }
+
+INSTANTIATE_TEST_SUITE_P(Seeds, OverloadTest, testing::Range<uint64_t>(1, 17));
 
 }  // namespace
 }  // namespace cairn::sim
