@@ -65,7 +65,7 @@ ReplicaHost::ReplicaHost(Dependencies dependencies, const BrokerOptions& options
              env::JoinPath(options_.data_dir, "topics"), dependencies_.journal, index_cache_,
              counters_.raft.damage_finds, counters_.raft.bulk_budget),
       heartbeats_(*dependencies_.clock, *dependencies_.peers, timeouts,
-                  dependencies_.random->Next()) {
+                  dependencies_.random->Next(), counters_.raft.cpu_delay) {
   counters_.raft.duties = dependencies_.duties;
   tail_caches_.resize(std::clamp<size_t>(options_.tail_cache_bytes / kMinTailCacheBytes, 1,
                                          dependencies_.shards.size()));

@@ -9,7 +9,7 @@ cairn_layer(consensus JOINS kafka
           raft/raft_replica_slow_disk.cc raft/raft_replica_disk.cc raft/raft_replica_followers.cc
           raft/raft_replica_quiescence.cc raft/raft_replica_send.cc raft/raft_replica_space.cc raft/stable_store.cc
           raft/raft_replica_timer.cc raft/write_traces.cc
-          raft/attempt_queue.cc raft/raft_replica_attempts.cc raft/follower_backlog.cc raft/quiescence.cc raft/raft_replica_commit.cc raft/slow_disk_watch.cc raft/space_shortage.cc
+          raft/attempt_queue.cc raft/raft_replica_attempts.cc raft/disk_comparison.cc raft/follower_backlog.cc raft/quiescence.cc raft/raft_replica_commit.cc raft/slow_disk_watch.cc raft/space_shortage.cc
   DEPENDS cairn::log cairn::telemetry cairn::env cairn::base absl::any_invocable cairn_libraft)
 
 if(BUILD_TESTING)
@@ -26,6 +26,6 @@ cairn_test(consensus OPTIMIZED
           peer/node_heartbeats_test.cc peer/peer_codec_test.cc peer/peer_outbox_test.cc peer/peer_transport_calls_test.cc peer/peer_transport_socket_test.cc
           peer/peer_transport_strangers_test.cc peer/peer_transport_test.cc raft/check_message_test.cc
           raft/configuration_test.cc raft/group_commit_test.cc raft/housekeeper_test.cc raft/replica_phase_test.cc raft/sync_race_test.cc raft/write_traces_test.cc simulator/core_sim_test.cc
-          raft/attempt_queue_test.cc raft/follower_backlog_test.cc raft/quiescence_test.cc raft/slow_disk_watch_test.cc raft/space_shortage_test.cc
+          raft/attempt_queue_test.cc raft/disk_comparison_test.cc raft/follower_backlog_test.cc raft/quiescence_test.cc raft/slow_disk_watch_test.cc raft/space_shortage_test.cc
   DEPENDS cairn::env_testing cairn_core_sim)
 cairn_benchmark(peer_transport_bench peer/peer_transport_bench.cc cairn::consensus cairn::env_sim)

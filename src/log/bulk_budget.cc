@@ -21,6 +21,9 @@ constexpr int64_t kCommitSlackNs = 2'000'000;
 // The producers' load may have changed since the undisturbed time was measured.
 constexpr int64_t kMeasureAgainAfterNs = 10'000'000'000;
 
+// A trial measures nothing while the disk's queue drains.
+constexpr int64_t kTrialDrainNs = 150'000'000;
+
 constexpr double kCutFactor = 0.88;
 constexpr double kProbeFactor = 0.25;
 // These raises take the rate back to where it was cut, and a little beyond.
@@ -102,20 +105,36 @@ void BulkBudget::EndWindowIfDue(int64_t now_ns) {
     // A single commit, such as a consumer's offsets, must not slow work that disturbs nobody.
     if (!HasCommits(now_ns)) rate_ = std::max(rate_, used_rate);
     if (phase_ == Phase::kSteady) Raise(std::max(used_rate, last_used_rate_));
+  } else if (trial_began_ns_) {
+    const bool has_drained = window_.start_ns >= *trial_began_ns_ + kTrialDrainNs;
+    if (has_drained) NoteQuietWindow(MedianCommitNs(window_.commits_ns), now_ns);
   } else if (had_bulk_work) {
     Adapt(MedianCommitNs(window_.commits_ns), std::max(used_rate, last_used_rate_), now_ns);
   } else {
-    const int64_t commit_ns = MedianCommitNs(window_.commits_ns);
-    // One stall must not make slow commits look normal.
-    const int64_t bounded_ns = std::min(commit_ns, 2 * DisturbedAboveNs(undisturbed_ns_));
-    SetUndisturbed(measured_ns_ ? (3 * undisturbed_ns_ + bounded_ns) / 4 : commit_ns, now_ns);
+    NoteQuietWindow(MedianCommitNs(window_.commits_ns), now_ns);
   }
+  if (trial_began_ns_ && now_ns - *trial_began_ns_ >= kMaxPauseNs) EndTrial(now_ns);
 
   last_used_rate_ = used_rate;
   window_.start_ns = now_ns;
   window_.bytes = 0;
   window_.has_paused = false;
   window_.commits_ns.clear();
+}
+
+void BulkBudget::NoteQuietWindow(int64_t commit_ns, int64_t now_ns) {
+  noise_.NoteQuietWindow(commit_ns, DisturbedAboveNs(commit_ns), now_ns);
+  slow_windows_ = 0;
+  // One stall must not make slow commits look normal.
+  const int64_t bounded_ns = std::min(commit_ns, 2 * DisturbedAboveNs(undisturbed_ns_));
+  SetUndisturbed(measured_ns_ ? (3 * undisturbed_ns_ + bounded_ns) / 4 : commit_ns, now_ns);
+}
+
+void BulkBudget::EndTrial(int64_t now_ns) {
+  trial_began_ns_.reset();
+  // The cuts have not helped, so the rate climbs back quickly.
+  if (noise_.IsNoisy(now_ns)) safe_rate_ = uncut_rate_;
+  uncut_rate_ = 0;
 }
 
 void BulkBudget::Adapt(int64_t commit_ns, double used_rate, int64_t now_ns) {
@@ -135,20 +154,32 @@ void BulkBudget::Adapt(int64_t commit_ns, double used_rate, int64_t now_ns) {
   }
 
   if (commit_ns > DisturbedAboveNs(undisturbed_ns_)) {
-    // A disk's burst allowance has hidden the last two raises.
-    const double sustained_rate = std::min(rate_ / raise_factor_ / raise_factor_, used_rate);
-    rate_ = std::max(sustained_rate * kCutFactor, kMinBytesPerSecond);
-    // This lets the disk's queue drain.
-    paid_until_ns_ = std::max(paid_until_ns_, now_ns) + std::min(2 * commit_ns, kBulkWindowNs);
-    if (!is_falling_) safe_rate_ = rate_;
-    is_falling_ = true;
-    phase_ = Phase::kSettling;
-    careful_raises_ = kCarefulRaises;
-    raise_factor_ = kCarefulRaiseFactor;
+    ++slow_windows_;
+    if (slow_windows_ >= noise_.WindowsForProof(commit_ns, now_ns))
+      Cut(commit_ns, used_rate, now_ns);
     return;
   }
+  slow_windows_ = 0;
   if (commit_ns < undisturbed_ns_ / 2) undisturbed_ns_ /= 2;
   Raise(used_rate);
+}
+
+void BulkBudget::Cut(int64_t commit_ns, double used_rate, int64_t now_ns) {
+  // A disk's burst allowance has hidden the last two raises.
+  const double sustained_rate = std::min(rate_ / raise_factor_ / raise_factor_, used_rate);
+  rate_ = std::max(sustained_rate * kCutFactor, kMinBytesPerSecond);
+  // This lets the disk's queue drain.
+  paid_until_ns_ = std::max(paid_until_ns_, now_ns) + std::min(2 * commit_ns, kBulkWindowNs);
+  if (!is_falling_) safe_rate_ = rate_;
+  is_falling_ = true;
+  phase_ = Phase::kSettling;
+  careful_raises_ = kCarefulRaises;
+  raise_factor_ = kCarefulRaiseFactor;
+
+  uncut_rate_ = std::max(uncut_rate_, sustained_rate);
+  if (rate_ > uncut_rate_ / 2) return;
+  trial_began_ns_ = now_ns;
+  paid_until_ns_ = now_ns + kMaxPauseNs;
 }
 
 // Ends a probe, too.

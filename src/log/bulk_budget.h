@@ -2,7 +2,8 @@
 //
 // Bulk work reports the bytes that it moves, and pauses for as long as the budget tells it. The
 // rate rises while commits take as long as they do without bulk work, and falls when they take
-// longer. Without commits, nothing pauses.
+// longer. Without commits, nothing pauses. Slow commits that also occur without bulk work cut
+// nothing (docs/adr/0096).
 //
 // Thread-safe. Times are monotonic.
 #pragma once
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "log/commit_noise.h"
 
 namespace cairn::log {
 
@@ -55,6 +57,9 @@ class BulkBudget {
   bool HasCommits(int64_t now_ns) const CAIRN_REQUIRES(mutex_);
   void EndWindowIfDue(int64_t now_ns) CAIRN_REQUIRES(mutex_);
   void Adapt(int64_t commit_ns, double used_rate, int64_t now_ns) CAIRN_REQUIRES(mutex_);
+  void NoteQuietWindow(int64_t commit_ns, int64_t now_ns) CAIRN_REQUIRES(mutex_);
+  void Cut(int64_t commit_ns, double used_rate, int64_t now_ns) CAIRN_REQUIRES(mutex_);
+  void EndTrial(int64_t now_ns) CAIRN_REQUIRES(mutex_);
   void SetUndisturbed(int64_t commit_ns, int64_t now_ns) CAIRN_REQUIRES(mutex_);
   void Raise(double used_rate) CAIRN_REQUIRES(mutex_);
 
@@ -70,6 +75,12 @@ class BulkBudget {
   // Counts down from the last cut. The rate rises slowly meanwhile.
   int careful_raises_ CAIRN_GUARDED_BY(mutex_) = 0;
   double raise_factor_ CAIRN_GUARDED_BY(mutex_) = 1.1;
+
+  // When cuts have halved the rate, a trial stops all bulk work to see whether they were needed.
+  double uncut_rate_ CAIRN_GUARDED_BY(mutex_) = 0;  // the highest since the last trial
+  std::optional<int64_t> trial_began_ns_ CAIRN_GUARDED_BY(mutex_);
+  CommitNoise noise_ CAIRN_GUARDED_BY(mutex_);
+  int slow_windows_ CAIRN_GUARDED_BY(mutex_) = 0;  // in a row
 
   // The median time of a commit without bulk work, and when it was measured.
   int64_t undisturbed_ns_ CAIRN_GUARDED_BY(mutex_) = 0;

@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <tuple>
 #include <vector>
 
+#include "env/sim/sim_random.h"
 #include "log/growth_credit.h"
 
 namespace cairn::log {
@@ -33,8 +35,9 @@ class BulkBudgetTest : public testing::Test {
     std::vector<int64_t> commits_ns;
     uint64_t bytes = 0;
     for (int ms = 0; ms < seconds * 1'000; ++ms, now_ns_ += kMillisecond) {
-      if (commit_bytes_ > 0 && ms % 2 == 0) {
-        commits_ns.push_back(Transfer(commit_bytes_) - now_ns_);
+      if (commit_bytes_ > 0 && ms % commit_every_ms_ == 0) {
+        const int64_t jitter_ns = dice_.Below(100) < slow_percent_ ? 9 * kMillisecond : 0;
+        commits_ns.push_back(Transfer(commit_bytes_) - now_ns_ + jitter_ns);
         budget_.NoteCommit(commits_ns.back(), now_ns_);
       }
       for (int64_t& next_ns : readers_) {
@@ -52,6 +55,9 @@ class BulkBudgetTest : public testing::Test {
   double bandwidth_ = 125e6;
   int64_t latency_ns_ = 2 * kMillisecond;
   uint64_t commit_bytes_ = 90'000;  // 45 MB/s
+  int commit_every_ms_ = 2;
+  uint64_t slow_percent_ = 0;  // of the commits, whatever else the disk does
+  env::SimRandom dice_{1};
   int64_t now_ns_ = 1'000 * kMillisecond;
   int64_t busy_until_ns_ = 0;
   std::vector<int64_t> readers_ = std::vector<int64_t>(8);
@@ -95,6 +101,37 @@ TEST_F(BulkBudgetTest, RecoversWhenCommitsBecomeSlowerForAnotherReason) {
   Run(15);
   EXPECT_GT(Run(20).bulk_bytes_per_second, 0.7 * 80e6);
 }
+
+// The parameters are the share of slow commits, and the seconds that they run without bulk work.
+class JitteryBudgetTest : public BulkBudgetTest,
+                          public testing::WithParamInterface<std::tuple<uint64_t, int>> {
+ protected:
+  JitteryBudgetTest() {
+    bandwidth_ = 500e6;
+    commit_bytes_ = 1'000;
+    commit_every_ms_ = 100;
+    slow_percent_ = std::get<0>(GetParam());
+  }
+};
+
+TEST_P(JitteryBudgetTest, SlowCommitsThatBulkWorkDoesNotCauseLeaveItsRate) {
+  Run(std::get<1>(GetParam()), /*reads=*/false);
+  Run(30);
+  EXPECT_GT(Run(120).bulk_bytes_per_second, 0.4 * bandwidth_);
+}
+
+TEST_P(JitteryBudgetTest, BulkWorkStillMakesRoomForProducers) {
+  Run(std::get<1>(GetParam()), /*reads=*/false);
+  Run(10);
+  bandwidth_ = 125e6;
+  commit_bytes_ = 90'000;
+  commit_every_ms_ = 2;
+  Run(5);
+  EXPECT_LT(Run(30).p99_ms, 30);
+}
+
+INSTANTIATE_TEST_SUITE_P(Shares, JitteryBudgetTest,
+                         testing::Combine(testing::Values(5, 15, 30), testing::Values(0, 3)));
 
 TEST_F(BulkBudgetTest, KeepsAMinimumAndBoundsEachPause) {
   for (int64_t took_ns = kMillisecond; took_ns < 1'000'000 * kMillisecond; took_ns *= 2) {

@@ -183,7 +183,9 @@ absl::Status Node::Start() {
               if (hosted->replica != nullptr) bytes += hosted->replica->log()->size_bytes();
             }
             return bytes;
-          }});
+          },
+      .disks = &core_.host->counters().raft.disks,
+      .cpu_delay = &core_.host->counters().raft.cpu_delay});
   CAIRN_RETURN_IF_ERROR(LoadReplicas());
   core_.controller = std::make_shared<Controller>(
       Controller::Dependencies{.fs = core_.dependencies.fs,

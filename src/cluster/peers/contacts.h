@@ -26,6 +26,11 @@ struct ContactReport {
   // Those of `heard` that cannot catch up with the metadata, ascending. Present only if there are
   // any.
   kafka::Tagged<std::vector<NodeId>> lacking_metadata = {};
+  // As in consensus::DiskStalls, and absent without stalls. They change often, and no judgement of
+  // a sleeping group depends on them, so reports that differ only in these are equal.
+  kafka::Tagged<int32_t> recent_stall_ms = {};
+  kafka::Tagged<int32_t> longest_stall_ms = {};
+  kafka::Tagged<int32_t> stall_burden_ms = {};
 
   friend bool operator==(const ContactReport& a, const ContactReport& b) {
     return a.heard == b.heard && a.controller == b.controller && a.term == b.term &&
@@ -40,6 +45,9 @@ struct ContactReport {
     v("term", self.term);
     v("has_slow_disk", self.has_slow_disk, kafka::FieldRule().Tag(0));
     v("lacking_metadata", self.lacking_metadata, kafka::FieldRule().Tag(1));
+    v("recent_stall_ms", self.recent_stall_ms, kafka::FieldRule().Tag(2));
+    v("longest_stall_ms", self.longest_stall_ms, kafka::FieldRule().Tag(3));
+    v("stall_burden_ms", self.stall_burden_ms, kafka::FieldRule().Tag(4));
   }
 };
 

@@ -16,6 +16,8 @@ namespace {
 // Groups with writes hand over their lead after two seconds (CoreOptions::disk_stall_ms). This
 // limit covers the idle groups.
 constexpr int kHangsAfter = 5;
+// The same while the disks of all peers are that slow, too.
+constexpr int kAlwaysHangsAfter = 30;
 // A slow disk is judged by the median of so many probes, and not before half of them were made.
 constexpr size_t kTimedProbes = 10;
 
@@ -54,6 +56,11 @@ void DiskWatch::Set(absl::Status status) {
   state_.status = std::move(status);
 }
 
+int64_t DiskWatch::HangsAfter() const {
+  const int64_t peers_s = dependencies_.disks->BestRecentMs(NowMs()) / 1'000;
+  return std::min<int64_t>(kHangsAfter + 2 * peers_s, kAlwaysHangsAfter);
+}
+
 void DiskWatch::Poll() {
   ++looks_;
   if (probing_) {
@@ -61,7 +68,7 @@ void DiskWatch::Poll() {
       finished_ = finished;
       looks_ = 0;
     }
-    if (looks_ < kHangsAfter) return;
+    if (looks_ < HangsAfter()) return;
     return Set(absl::UnavailableError(
         base::StrCat("its disk hangs: a small write has been pending for ", looks_, " s")));
   }
@@ -98,7 +105,10 @@ absl::Status DiskWatch::Probe() const {
 void DiskWatch::OnProbed(const absl::Status& status, int64_t took_ms, DiskState measured) {
   probing_ = false;
   looks_ = 0;
-  if (status.ok()) sync_ms_.push_back(took_ms);
+  if (status.ok()) {
+    dependencies_.disks->NoteProbe(took_ms, NowMs());
+    sync_ms_.push_back(std::max<int64_t>(took_ms - dependencies_.cpu_delay->ExcusedMs(NowMs()), 0));
+  }
   if (sync_ms_.size() > kTimedProbes) sync_ms_.pop_front();
   if (measured.use) measured.use->sync_ms = MedianSyncMs();
   {

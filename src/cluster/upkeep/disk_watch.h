@@ -14,6 +14,8 @@
 #include "absl/status/status.h"
 #include "base/mutex.h"
 #include "cluster/plan/room_report.h"
+#include "consensus/raft/cpu_delay.h"
+#include "consensus/raft/disk_comparison.h"
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/file_system.h"
@@ -42,6 +44,8 @@ class DiskWatch : public std::enable_shared_from_this<DiskWatch> {
     std::function<uint64_t()> finished;
     // The size of all logs on the disk. Called on the prober.
     std::function<uint64_t()> replica_bytes;
+    consensus::DiskComparison* disks;
+    const consensus::CpuDelay* cpu_delay;
   };
   // Blocks for the disk.
   explicit DiskWatch(Dependencies dependencies);
@@ -56,6 +60,8 @@ class DiskWatch : public std::enable_shared_from_this<DiskWatch> {
   // mistake the pause for a hung disk.
   static constexpr int kProbeEvery = 3;
 
+  int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
+  int64_t HangsAfter() const;
   absl::Status Probe() const;
   DiskState Measure() const;  // without a status; blocks for the disk
   void OnProbed(const absl::Status& status, int64_t took_ms, DiskState measured);

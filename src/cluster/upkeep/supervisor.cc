@@ -60,10 +60,7 @@ void Supervisor::Start() {
   peers.Listen<calls::Lagging>(scope_, [this](NodeId from, const LagReport& report) {
     dependencies_.lags->Take(from, report, NowMs());
   });
-  peers.Listen<calls::Contacts>(scope_, [this](NodeId from, ContactReport report) {
-    const bool has_changed = contacts_.Take(from, std::move(report), NowMs());
-    if (has_changed) LookWhoAnswers(dependencies_.controller->view()->metadata, NowMs());
-  });
+  peers.Listen<calls::Contacts>(scope_, std::bind_front(&Supervisor::TakeContacts, this));
   peers.Serve<calls::Probe>(
       [](NodeId, const std::string&, auto respond) { respond(absl::OkStatus()); });
   scope_.Post([this] {

@@ -119,6 +119,7 @@ class Supervisor {
   // Adds what the peers report to the node's own observation, and publishes both.
   void PublishAnswering(const Metadata& metadata, AnsweringNodes::Observation seen, int64_t now_ms);
   void AnnounceContacts(const Metadata& metadata, int64_t now_ms);
+  void TakeContacts(NodeId from, ContactReport report);
   // The nodes that answer, directly or through a peer.
   std::set<NodeId> Recipients() const;
   void KeepPartitions(const std::shared_ptr<const MetadataView>& view, int64_t now_ms);

@@ -51,7 +51,16 @@ void Supervisor::AnnounceContacts(const Metadata& metadata, int64_t now_ms) {
                 [&](NodeId node) { return !dependencies_.lags->LacksMetadata(node, now_ms); });
   if (!lacking.empty()) report.lacking_metadata = std::move(lacking);
 
-  const bool is_due = now_ms - announced_contacts_ms_ >= ContactTable::kRepeatMs;
+  const consensus::DiskStalls stalls = dependencies_.host->counters().raft.disks.Own(now_ms);
+  if (stalls != consensus::DiskStalls()) {
+    report.recent_stall_ms.emplace(stalls.recent_ms);
+    report.longest_stall_ms.emplace(stalls.longest_ms);
+    report.stall_burden_ms.emplace(stalls.burden_ms);
+  }
+
+  // The peers' disks may have become as slow at the same moment.
+  const bool stalls_longer = stalls.recent_ms > 2 * announced_contacts_.recent_stall_ms.value_or(0);
+  const bool is_due = stalls_longer || now_ms - announced_contacts_ms_ >= ContactTable::kRepeatMs;
   if (report == announced_contacts_ && !is_due) return;
 
   announced_contacts_ = std::move(report);
@@ -60,6 +69,16 @@ void Supervisor::AnnounceContacts(const Metadata& metadata, int64_t now_ms) {
     if (node == dependencies_.self) continue;
     dependencies_.peers->Notify<calls::Contacts>(node, announced_contacts_);
   }
+}
+
+void Supervisor::TakeContacts(NodeId from, ContactReport report) {
+  const consensus::DiskStalls stalls{.recent_ms = report.recent_stall_ms.value_or(0),
+                                     .longest_ms = report.longest_stall_ms.value_or(0),
+                                     .burden_ms = report.stall_burden_ms.value_or(0)};
+  dependencies_.host->counters().raft.disks.NotePeer(from, stalls, NowMs());
+
+  const bool has_changed = contacts_.Take(from, std::move(report), NowMs());
+  if (has_changed) LookWhoAnswers(dependencies_.controller->view()->metadata, NowMs());
 }
 
 std::set<NodeId> Supervisor::Recipients() const {

@@ -165,6 +165,7 @@ void ShardHeartbeats::OnDisconnected(NodeId id) {
 
 void ShardHeartbeats::Tick() {
   const int64_t now_ms = node_.NowMs();
+  if (tick_due_ms_ != 0) node_.cpu_delay_.NoteTimer(now_ms - tick_due_ms_, now_ms);
   // After a stall of this node, heartbeats may wait to be read. That excuses one tick.
   was_late_ = !was_late_ && now_ms - tick_due_ms_ > node_.timeouts_.heartbeat_ms;
   tick_due_ms_ = node_.NextIntervalMs(now_ms);

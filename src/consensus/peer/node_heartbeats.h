@@ -26,6 +26,7 @@
 
 #include "base/mutex.h"
 #include "consensus/peer/peer_link.h"
+#include "consensus/raft/cpu_delay.h"
 #include "consensus/raft/raft_timeouts.h"
 #include "env/clock.h"
 #include "env/scope.h"
@@ -123,9 +124,10 @@ class ShardHeartbeats {
 // Thread-safe after Start.
 class NodeHeartbeats {
  public:
-  // `epoch` is random, so that a restart changes it.
-  NodeHeartbeats(const env::Clock& clock, PeerLink& link, RaftTimeouts timeouts, uint64_t epoch)
-      : clock_(clock), link_(link), timeouts_(timeouts), epoch_(epoch) {}
+  // `epoch` is random, so that a restart changes it. `cpu_delay` learns how late the shards run.
+  NodeHeartbeats(const env::Clock& clock, PeerLink& link, RaftTimeouts timeouts, uint64_t epoch,
+                 CpuDelay& cpu_delay)
+      : clock_(clock), link_(link), cpu_delay_(cpu_delay), timeouts_(timeouts), epoch_(epoch) {}
 
   // Before Start. The result lives as long as this object.
   ShardHeartbeats& AddShard(env::Executor& loop);
@@ -153,6 +155,7 @@ class NodeHeartbeats {
 
   const env::Clock& clock_;
   PeerLink& link_;
+  CpuDelay& cpu_delay_;
   const RaftTimeouts timeouts_;
   std::function<std::vector<NodeId>()> peers_;
   std::vector<std::unique_ptr<ShardHeartbeats>> shards_;

@@ -45,7 +45,8 @@ class EchoTest : public testing::Test, public PeerLink {
 
   env::SimClock clock_;
   env::SimExecutor loop_{clock_};
-  NodeHeartbeats node_{clock_, *this, kTimeouts, 1};
+  CpuDelay cpu_delay_;
+  NodeHeartbeats node_{clock_, *this, kTimeouts, 1, cpu_delay_};
   ShardHeartbeats& shard_ = node_.AddShard(loop_);
   std::vector<Echo> echoes_;
   bool knows_echo_ = true;

@@ -204,7 +204,12 @@ void GroupCommit::Persist(Group& group) {
 void GroupCommit::NoteRoundTime(const Group& group, int64_t began_ns) {
   const int64_t now_ns = clock_.MonotonicNs();
   const int64_t took_ns = now_ns - began_ns;
-  counters_.slow_disk.NoteRound(took_ns / 1'000'000, now_ns / 1'000'000);
+  const int64_t took_ms = took_ns / 1'000'000;
+  const int64_t now_ms = now_ns / 1'000'000;
+  counters_.disks.NoteRound(took_ms, now_ms);
+  if (counters_.slow_disk.IsSet(now_ms - took_ms) && counters_.disks.HasBetterPeer(now_ms)) {
+    counters_.slow_disk.NoteRound(took_ms - counters_.cpu_delay.ExcusedMs(now_ms), now_ms);
+  }
 
   const bool is_only_backlog = std::ranges::all_of(
       group.members, [](const Member& member) { return member.work.is_backlog; });

@@ -8,7 +8,9 @@
 #include <string>
 
 #include "consensus/raft/changed_groups.h"
+#include "consensus/raft/cpu_delay.h"
 #include "consensus/raft/decision_log.h"
+#include "consensus/raft/disk_comparison.h"
 #include "consensus/raft/disk_reserve.h"
 #include "consensus/raft/slow_disk_mark.h"
 #include "log/bulk_budget.h"
@@ -33,6 +35,8 @@ struct RaftCounters {
   std::atomic<bool> no_space{false};        // a write has found the disk full since the start
   DiskReserve reserve;
   SlowDiskMark slow_disk;
+  DiskComparison disks;
+  CpuDelay cpu_delay;
   // Shared with the logs.
   const std::shared_ptr<log::BulkBudget> bulk_budget = std::make_shared<log::BulkBudget>();
   DecisionLog decisions;

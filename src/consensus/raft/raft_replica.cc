@@ -259,7 +259,7 @@ void RaftReplica::Receive(NodeId from, Message message) {
     return decisions().Log({group(), "ignored a message", from, "this replica went back in time"});
   }
   if (std::holds_alternative<Wake>(message)) return StopRelyingOn(from);
-  core_->OnDiskProgress(dependencies_.group_commit->progress_ms(*log_));
+  CreditDisk();
   WakeAsLeader();
   CreditNodeHeartbeats();
   if (const auto* quiesce = std::get_if<Quiesce>(&message)) return ReceiveQuiesce(from, *quiesce);
@@ -270,6 +270,7 @@ void RaftReplica::Receive(NodeId from, Message message) {
     return decisions().Log(
         {group(), "ignored entries", from, "too many entries wait for the disk"});
   }
+  if (append != nullptr) leader_commit_ = append->commit;
   if (append != nullptr && !append->entries.empty()) backlog_.NoteMessage(*append);
   if (std::holds_alternative<TimeoutNow>(message)) slow_disk_.NoteAskedBy(from, NowMs());
   if (!std::holds_alternative<Probe>(message)) quiescence_.NoteMessageFrom(from);

@@ -306,7 +306,11 @@ class RaftReplica final : public Replica,
   // ---- raft_replica_slow_disk.cc ----
   // May begin a transfer in the core.
   void WatchOwnDisk();
-  NodeId SuccessorInTurn(uint64_t turn) const;
+  // The voters that could take over now, and whose disks would do better than this late one.
+  std::vector<NodeId> BetterSuccessors(int64_t late_ms) const;
+  SlowDiskWatch::Wait DiskWait() const;
+  // Tells the core since when its disk counts as stalled. Call it before Tick and Receive.
+  void CreditDisk();
   void FollowBeforeTermIsStored();
 
   // ---- raft_replica_quiescence.cc ----
@@ -431,7 +435,8 @@ class RaftReplica final : public Replica,
   SlowDiskWatch slow_disk_;
 
   Index commit_index_;
-  Index noted_;  // the stable store was told that it is committed
+  Index leader_commit_;  // in the last message of a leader
+  Index noted_;          // the stable store was told that it is committed
   Index forgot_up_to_;
   Offset high_watermark_;
   bool has_published_ = false;

@@ -248,6 +248,7 @@ void RaftReplica::LetGo(ReplicaPhase phase, const absl::Status& why) {
   pending_ = {};
   backlog_.Clear();
   slow_disk_.Clear();
+  slow_disk_.NoteWait(SlowDiskWatch::Wait::kNothing, NowMs());
   CloseOutboxes();
   is_leader_.store(false, std::memory_order_release);
   serves_.store(false, std::memory_order_release);

@@ -1,4 +1,6 @@
-// RaftReplica: a leader whose disk falls behind its followers' hands over (docs/adr/0082).
+// RaftReplica: a leader whose disk falls behind its followers' hands over (docs/adr/0082), unless
+// their disks are no better (docs/adr/0096).
+#include <algorithm>
 #include <variant>
 #include <vector>
 
@@ -7,34 +9,62 @@
 
 namespace cairn::consensus {
 
+SlowDiskWatch::Wait RaftReplica::DiskWait() const {
+  if (core_->last_index() <= persisted_) return SlowDiskWatch::Wait::kNothing;
+  const bool is_overtaken = std::max(core_->commit_index(), leader_commit_) > persisted_;
+  // A leader sends a configuration only once it has stored it.
+  const bool holds_up_others =
+      core_->state() == RaftState::kLeader && core_->configuration_index() > persisted_;
+  return is_overtaken || holds_up_others ? SlowDiskWatch::Wait::kAlone
+                                         : SlowDiskWatch::Wait::kWithOthers;
+}
+
+void RaftReplica::CreditDisk() {
+  const int64_t progress_ms = dependencies_.group_commit->progress_ms(*log_);
+  const int64_t now_ms = NowMs();
+  // This spares the usual message the lock of the comparison.
+  const bool is_slow = slow_disk_.waits() && now_ms - progress_ms >= DiskComparison::kStallMs;
+  const int64_t peer_stall_ms = is_slow ? dependencies_.counters->disks.BestRecentMs(now_ms) : 0;
+  core_->OnDiskProgress(slow_disk_.StallStartMs(progress_ms, peer_stall_ms, now_ms));
+}
+
 // The engine commits an entry without this disk only if a majority of the other voters has it.
 void RaftReplica::WatchOwnDisk() {
-  if (!Runs() || core_->state() != RaftState::kLeader) return;
   const int64_t now_ms = NowMs();
-  SlowDiskMark& mark = dependencies_.counters->slow_disk;
-  const int64_t late_ms = slow_disk_.Update(persisted_, core_->commit_index(), mark, now_ms);
-  if (late_ms == 0 || space_.is_held()) return;
+  slow_disk_.NoteWait(DiskWait(), now_ms);
+  if (!Runs() || core_->state() != RaftState::kLeader) return;
 
-  slow_disk_.NoteHandover(mark, now_ms);
-  const NodeId successor = SuccessorInTurn(mark.TakeTurn());
+  RaftCounters& counters = *dependencies_.counters;
+  const int64_t late_ms =
+      slow_disk_.Update(persisted_, core_->commit_index(), counters.slow_disk, now_ms);
+  if (late_ms == 0 || space_.is_held()) return;
+  const int64_t stalled_ms = now_ms - dependencies_.group_commit->progress_ms(*log_);
+  if (stalled_ms < counters.cpu_delay.ExcusedMs(now_ms)) return;
+  const std::vector<NodeId> successors = BetterSuccessors(late_ms);
+  if (successors.empty()) return;
+
+  // The successors take turns. If one of them got all of this node's groups, it would be
+  // overloaded, and the balancer would interrupt the producers a second time.
+  slow_disk_.NoteHandover(counters.slow_disk, now_ms);
+  const NodeId successor = successors[counters.slow_disk.TakeTurn() % successors.size()];
   // The decision log has the cause of a failure, and the next attempt follows.
   if (BeginTransfer(successor, "its disk is much slower than those of a majority").ok()) {
-    dependencies_.counters->slow_disk_handovers.Add();
+    counters.slow_disk_handovers.Add();
   }
 }
 
-// The voters that have all committed entries take turns. If one of them got all of this node's
-// groups, it would be overloaded, and the balancer would interrupt the producers a second time.
-NodeId RaftReplica::SuccessorInTurn(uint64_t turn) const {
-  std::vector<NodeId> candidates;
+std::vector<NodeId> RaftReplica::BetterSuccessors(int64_t late_ms) const {
+  std::vector<NodeId> successors;
   const Configuration configuration = core_->configuration();
   for (const auto& [node, outbox] : outboxes_) {
-    if (configuration.IsVoter(node) && SilentMs(node, *outbox) < options_.timeouts.election_ms &&
-        core_->MatchIndex(node).value_or(Index()) >= core_->commit_index()) {
-      candidates.push_back(node);
+    const bool is_ready = configuration.IsVoter(node) &&
+                          SilentMs(node, *outbox) < options_.timeouts.election_ms &&
+                          core_->MatchIndex(node).value_or(Index()) >= core_->commit_index();
+    if (is_ready && dependencies_.counters->disks.IsBetter(node, late_ms, NowMs())) {
+      successors.push_back(node);
     }
   }
-  return candidates.empty() ? BestSuccessor() : candidates[turn % candidates.size()];
+  return successors;
 }
 
 // A follower's new term waits for the slow disk. Producers need not wait with it: that another node

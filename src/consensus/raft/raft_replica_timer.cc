@@ -197,7 +197,7 @@ void RaftReplica::OnTimer() {
   // No peer can answer a vote that is not stored yet.
   if (stable_write_ && core_->state() == RaftState::kCandidate)
     core_->RestartElectionTimer(NowMs());
-  core_->OnDiskProgress(dependencies_.group_commit->progress_ms(*log_));
+  CreditDisk();
   const auto reasons = ReasonsFor(ElectionReasons::Event::kTimer);
   if (AdmitElection()) core_->Tick(NowMs());
   Drain(reasons);

@@ -4,6 +4,7 @@
 // Thread-safe. Times are monotonic.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 
@@ -11,17 +12,25 @@ namespace cairn::consensus {
 
 class SlowDiskMark {
  public:
-  // The mark lasts this long after the last slow round.
+  // The mark lasts this long after the last slow round. If it is needed again soon, taking the
+  // leaders back was no use, and the time doubles (docs/adr/0096).
   static constexpr int64_t kHoldMs = 10'000;
+  static constexpr int64_t kMaxHoldMs = 80'000;
+  static constexpr int64_t kRelapseWithinMs = 120'000;
 
   // From now on, a round of writes that takes longer than `allowed_ms` renews the mark.
   void Set(int64_t allowed_ms, int64_t now_ms) {
     allowed_ms_ = allowed_ms;
-    until_ms_ = now_ms + kHoldMs;
+    const int64_t ended_ms = until_ms_.exchange(now_ms + hold_ms_);
+    if (now_ms < ended_ms) return;
+
+    const bool is_relapse = ended_ms > now_ms - kRelapseWithinMs;
+    hold_ms_ = is_relapse ? std::min(2 * hold_ms_, kMaxHoldMs) : kHoldMs;
+    until_ms_ = now_ms + hold_ms_;
   }
 
   void NoteRound(int64_t took_ms, int64_t now_ms) {
-    if (IsSet(now_ms - took_ms) && took_ms > allowed_ms_) until_ms_ = now_ms + kHoldMs;
+    if (IsSet(now_ms - took_ms) && took_ms > allowed_ms_) until_ms_ = now_ms + hold_ms_;
   }
 
   bool IsSet(int64_t now_ms) const { return now_ms < until_ms_; }
@@ -31,6 +40,7 @@ class SlowDiskMark {
 
  private:
   std::atomic<int64_t> allowed_ms_{0};
+  std::atomic<int64_t> hold_ms_{kHoldMs};
   std::atomic<int64_t> until_ms_{INT64_MIN};
   std::atomic<uint64_t> turns_{0};
 };

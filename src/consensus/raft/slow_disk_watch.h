@@ -1,9 +1,11 @@
-// SlowDiskWatch: decides when one replica gives way because its disk is slow (docs/adr/0082).
+// SlowDiskWatch: decides when one replica gives way because its disk is slow: a leader hands over
+// (docs/adr/0082), and any replica closes after a stall that others do not have (docs/adr/0096).
 //
 // A RaftReplica owns it, and carries the decision out. Thread-compatible. Times are monotonic.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "base/types.h"
 #include "consensus/raft/slow_disk_mark.h"
@@ -28,11 +30,25 @@ class SlowDiskWatch {
   // True while that node may not have reported its slow disk yet. It gets no leadership back.
   bool HasJustHandedOver(NodeId node, int64_t now_ms) const;
 
+  // What the replica waits for. Call NoteWait after each event.
+  enum class Wait : uint8_t {
+    kNothing,
+    kWithOthers,  // entries wait for the disk, and the group has not committed them
+    kAlone,       // the group would do better without this disk
+  };
+  void NoteWait(Wait wait, int64_t now_ms);
+  bool waits() const { return waits_since_ms_.has_value(); }
+  // The time from which the core counts a stall. The disk last finished something at `progress_ms`,
+  // and the best peer's disk has lately stalled for `peer_stall_ms`.
+  int64_t StallStartMs(int64_t progress_ms, int64_t peer_stall_ms, int64_t now_ms) const;
+
  private:
   SyncRace race_;
   int64_t retry_ms_ = 0;
   NodeId asked_by_;
   int64_t asked_ms_ = 0;
+  std::optional<int64_t> waits_since_ms_;
+  std::optional<int64_t> alone_since_ms_;
 };
 
 }  // namespace cairn::consensus

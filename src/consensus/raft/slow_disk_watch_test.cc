@@ -43,5 +43,18 @@ TEST_F(SlowDiskWatchTest, ANodeThatHasHandedOverGetsNothingBackAtOnce) {
   EXPECT_FALSE(watch_.HasJustHandedOver(NodeId(2), now_ms_ + 1'000));
 }
 
+TEST_F(SlowDiskWatchTest, AStallCountsAtOnceIfTheOthersWereQuick) {
+  watch_.NoteWait(SlowDiskWatch::Wait::kWithOthers, 1'000);
+  watch_.NoteWait(SlowDiskWatch::Wait::kAlone, 1'001);
+  EXPECT_EQ(watch_.StallStartMs(/*progress_ms=*/0, /*peer_stall_ms=*/0, 3'000), 1'004);
+  EXPECT_EQ(watch_.StallStartMs(/*progress_ms=*/0, /*peer_stall_ms=*/2'500, 3'000), 3'000);
+}
+
+TEST_F(SlowDiskWatchTest, AStallThatTheOthersShareCountsOnlyAfterHalfAMinute) {
+  watch_.NoteWait(SlowDiskWatch::Wait::kWithOthers, 1'000);
+  EXPECT_EQ(watch_.StallStartMs(/*progress_ms=*/0, /*peer_stall_ms=*/0, 20'000), 20'000);
+  EXPECT_EQ(watch_.StallStartMs(/*progress_ms=*/0, /*peer_stall_ms=*/0, 60'000), 29'000);
+}
+
 }  // namespace
 }  // namespace cairn::consensus

@@ -66,5 +66,18 @@ TEST(SlowDiskMarkTest, OnlySlowRoundsOfAMarkedDiskRenewIt) {
   EXPECT_FALSE(mark.IsSet(25'000 + SlowDiskMark::kHoldMs));
 }
 
+TEST(SlowDiskMarkTest, AMarkThatIsNeededAgainSoonLastsLonger) {
+  SlowDiskMark mark;
+  mark.Set(/*allowed_ms=*/100, 0);
+  mark.Set(/*allowed_ms=*/100, 1);
+  EXPECT_FALSE(mark.IsSet(1 + SlowDiskMark::kHoldMs));
+
+  mark.Set(/*allowed_ms=*/100, 30'000);
+  EXPECT_TRUE(mark.IsSet(30'000 + 2 * SlowDiskMark::kHoldMs - 1));
+
+  mark.Set(/*allowed_ms=*/100, 500'000);
+  EXPECT_FALSE(mark.IsSet(500'000 + SlowDiskMark::kHoldMs));
+}
+
 }  // namespace
 }  // namespace cairn::consensus

@@ -1,0 +1,38 @@
+// CpuDelay: how long this node's threads have lately waited for a CPU, judged by the lateness of
+// the shards' timers. Such waits prolong every disk operation, too (docs/adr/0096).
+//
+// Thread-safe. Times are monotonic.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "base/mutex.h"
+#include "consensus/raft/recent_peak.h"
+
+namespace cairn::consensus {
+
+class CpuDelay {
+ public:
+  void NoteTimer(int64_t late_ms, int64_t now_ms) {
+    const base::MutexLock lock(mutex_);
+    late_ms_.Note(std::min(late_ms, kMaxLateMs), now_ms);
+  }
+
+  // How much of one disk operation's time the lack of CPU may explain.
+  int64_t ExcusedMs(int64_t now_ms) const {
+    const base::MutexLock lock(mutex_);
+    return kWaitsPerOperation * late_ms_.Get(now_ms);
+  }
+
+ private:
+  // A CPU quota stops a process for less than its period of 100 ms. A longer delay is a pause.
+  static constexpr int64_t kMaxLateMs = 200;
+  // The thread waits before and after the operation, and timers see only a part of a wait.
+  static constexpr int64_t kWaitsPerOperation = 3;
+
+  mutable base::Mutex mutex_;
+  RecentPeak late_ms_ CAIRN_GUARDED_BY(mutex_){1'000};
+};
+
+}  // namespace cairn::consensus

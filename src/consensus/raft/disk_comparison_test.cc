@@ -1,0 +1,76 @@
+#include "consensus/raft/disk_comparison.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+
+#include "consensus/raft/cpu_delay.h"
+
+namespace cairn::consensus {
+namespace {
+
+class DiskComparisonTest : public testing::Test {
+ protected:
+  static constexpr NodeId kOther{2};
+
+  void Stall(DiskComparison& disk, int count, int64_t took_ms, int64_t every_ms) {
+    for (int i = 0; i < count; ++i) disk.NoteRound(took_ms, now_ms_ += every_ms);
+  }
+  void Report() { own_.NotePeer(kOther, other_.Own(now_ms_), now_ms_); }
+
+  DiskComparison own_;
+  DiskComparison other_;
+  int64_t now_ms_ = 1'000'000;
+};
+
+TEST_F(DiskComparisonTest, APeerWithoutStallsOrReportsIsBetter) {
+  EXPECT_TRUE(own_.IsBetter(kOther, 50, now_ms_));
+  Stall(other_, 100, 99, 100);
+  Report();
+  EXPECT_TRUE(own_.IsBetter(kOther, 50, now_ms_));
+  EXPECT_TRUE(own_.HasBetterPeer(now_ms_));
+}
+
+TEST_F(DiskComparisonTest, APeerWithTheSameStallsIsBetterOnlyThanALongerOne) {
+  Stall(other_, 10, 500, 5'000);
+  Stall(own_, 10, 500, 5'000);
+  Report();
+  EXPECT_FALSE(own_.HasBetterPeer(now_ms_));
+  EXPECT_FALSE(own_.IsBetter(kOther, 500, now_ms_));
+  EXPECT_TRUE(own_.IsBetter(kOther, 800, now_ms_));
+}
+
+TEST_F(DiskComparisonTest, APeerThatStallsMuchLessOftenIsBetter) {
+  Stall(other_, 1, 500, 5'000);
+  Stall(own_, 10, 500, 1'000);
+  Report();
+  EXPECT_TRUE(own_.IsBetter(kOther, 300, now_ms_));
+  EXPECT_TRUE(own_.HasBetterPeer(now_ms_));
+}
+
+TEST_F(DiskComparisonTest, AnOldIncidentExcusesLittleAndIsForgotten) {
+  Stall(other_, 1, 20'000, 20'000);
+  Report();
+  EXPECT_FALSE(own_.IsBetter(kOther, 20'000, now_ms_));
+  EXPECT_EQ(own_.BestRecentMs(now_ms_), 20'000);
+
+  now_ms_ += 30'000;
+  Report();
+  EXPECT_TRUE(own_.IsBetter(kOther, 1'600, now_ms_));
+  EXPECT_EQ(other_.Own(now_ms_ + 600'000), DiskStalls());
+}
+
+TEST_F(DiskComparisonTest, AStallThatSeveralShardsSeeCountsOnce) {
+  for (int shard = 0; shard < 8; ++shard) own_.NoteRound(500, now_ms_);
+  EXPECT_EQ(own_.Own(now_ms_).burden_ms, 500);
+}
+
+TEST(CpuDelayTest, APauseExcusesLittleAndNotForLong) {
+  CpuDelay delay;
+  delay.NoteTimer(60'000, 100'000);
+  EXPECT_EQ(delay.ExcusedMs(100'500), 600);
+  EXPECT_EQ(delay.ExcusedMs(102'000), 0);
+}
+
+}  // namespace
+}  // namespace cairn::consensus
