@@ -33,7 +33,7 @@ cairn_test(sim OPTIMIZED
           scenarios/records/archived_log_test.cc scenarios/records/deleted_records_test.cc scenarios/records/kafka_fetch_test.cc
           scenarios/records/kafka_low_watermark_test.cc
           scenarios/records/open_transaction_test.cc scenarios/records/read_contract_test.cc scenarios/records/read_source_test.cc scenarios/records/wrong_clock_test.cc
-          scenarios/replication/broken_link_test.cc
+          scenarios/replication/broken_link_test.cc scenarios/replication/calm_test.cc
           scenarios/replication/cut_network_test.cc scenarios/replication/new_leader_test.cc scenarios/replication/new_topic_test.cc
           scenarios/replication/overload_test.cc scenarios/replication/quiescence_test.cc scenarios/replication/regression_test.cc
           scenarios/replication/replication_test.cc

@@ -141,6 +141,12 @@ class Machine {
   void Resume();
   // Each task of the disk takes up to this long.
   void SetDiskLatency(int64_t max_ns) { disk_latency_ns_ = max_ns; }
+  // One of so many tasks of the disk takes this much longer; 0: none does.
+  struct Stalls {
+    uint64_t one_in = 0;
+    int64_t duration_ns = 0;
+  };
+  void SetDiskStalls(Stalls stalls) { disk_stalls_ = stalls; }
   // Reads and writes share this bandwidth in the order of their arrival, and nothing is cached. A
   // task of the disk waits for all earlier transfers. 0: there is no limit.
   void SetDiskBandwidth(uint64_t bytes_per_second);
@@ -363,6 +369,7 @@ class Machine {
   };
   std::vector<FlippedBit> flipped_;
   int64_t disk_latency_ns_;
+  Stalls disk_stalls_;
   uint64_t disk_bytes_ = UINT64_MAX;
   uint64_t other_bytes_ = 0;
   uint64_t io_error_permille_ = 0;

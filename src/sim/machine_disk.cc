@@ -17,7 +17,8 @@ constexpr int64_t kDiskBurstNs = 20'000'000;
 
 int64_t Machine::DiskLatency() {
   const int64_t queued_ns = std::max<int64_t>(disk_busy_until_ns_ - clock_->MonotonicNs(), 0);
-  return queued_ns + disk_latency_ns_ / 8 +
+  const bool stalls = disk_stalls_.one_in != 0 && dice_.Below(disk_stalls_.one_in) == 0;
+  return queued_ns + (stalls ? disk_stalls_.duration_ns : 0) + disk_latency_ns_ / 8 +
          static_cast<int64_t>(dice_.Below(static_cast<uint64_t>(disk_latency_ns_)));
 }
 

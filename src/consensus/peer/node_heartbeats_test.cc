@@ -25,6 +25,7 @@ class EchoTest : public testing::Test, public PeerLink {
 
   bool Send(NodeId /*to*/, GroupId /*group*/, const Message& message,
             Urgency /*urgency*/) override {
+    if (std::holds_alternative<NodeHeartbeat>(message)) ++sent_heartbeats_;
     const auto* echo = std::get_if<Echo>(&message);
     if (echo != nullptr && knows_echo_) echoes_.push_back(*echo);
     return echo == nullptr || knows_echo_;
@@ -50,6 +51,7 @@ class EchoTest : public testing::Test, public PeerLink {
   ShardHeartbeats& shard_ = node_.AddShard(loop_);
   std::vector<Echo> echoes_;
   bool knows_echo_ = true;
+  int sent_heartbeats_ = 0;
   uint64_t sequence_ = 0;
 };
 
@@ -98,6 +100,38 @@ TEST_F(EchoTest, APeerOfAnOlderVersionHasNoDelay) {
   shard_.MeasureDelay(kPeer, kSomeGroup);
   RunIntervals(10);
   EXPECT_EQ(shard_.DelayMs(kPeer), 0);
+}
+
+using LivenessTest = EchoTest;
+
+TEST_F(LivenessTest, ABusyShardSendsHeartbeatsAlthoughItsTimersWait) {
+  const int before = sent_heartbeats_;
+  for (int step = 0; step < 30; ++step) {
+    clock_.Advance(kTimeouts.heartbeat_ms * 1'000'000 / 3);
+    shard_.NoteProgress();
+  }
+  EXPECT_EQ(sent_heartbeats_ - before, 10);
+}
+
+TEST_F(LivenessTest, OtherMessagesReplaceOverdueHeartbeatsForALimitedTime) {
+  const auto run_with_messages = [this](int64_t duration_ms) {
+    for (int64_t ms = 0; ms < duration_ms; ms += 100) {
+      loop_.RunFor(100'000'000);
+      shard_.NoteMessageFrom(kPeer);
+    }
+  };
+  run_with_messages(kTimeouts.longest_ms());
+  EXPECT_TRUE(shard_.Hears(kPeer));
+  run_with_messages(kTimeouts.election_ms);
+  EXPECT_FALSE(shard_.Hears(kPeer));
+}
+
+TEST_F(LivenessTest, AHeartbeatThatWaitsForTheShardCounts) {
+  for (int i = 0; i < 10; ++i) {
+    loop_.RunFor(kTimeouts.heartbeat_ms * 1'000'000);
+    node_.NoteArrival(kPeer);
+  }
+  EXPECT_TRUE(shard_.Hears(kPeer));
 }
 
 }  // namespace

@@ -148,6 +148,8 @@ class RaftReplica final : public Replica,
   // If this is a leader whose Status cannot change before its next event, it returns true, and
   // calls `on_wake` once at that event. `on_wake` must not call the replica.
   bool WatchSleep(std::function<void()> on_wake);
+  // True while this leader has no timer.
+  bool sleeps() const { return quiescence_.sleeps(); }
   // Entries up to this index are committed, and final on this disk.
   Index committed_here() const { return std::min(commit_index_, persisted_); }
   // The same, with what earlier runs knew. Readers do not see those entries yet.

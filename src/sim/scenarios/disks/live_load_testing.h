@@ -17,6 +17,8 @@ namespace cairn::sim {
 
 class LiveLoadTest : public TopicsTest {
  protected:
+  using TopicsTest::TopicsTest;
+
   static constexpr int32_t kLivePartitions = 6;
   static constexpr size_t kLiveRecordBytes = 2'000;
   // Each wait includes the linger of a Kafka producer, as in `scripts/bench volume`.

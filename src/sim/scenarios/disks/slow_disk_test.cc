@@ -71,6 +71,40 @@ TEST_F(SlowDiskTest, LeadersStayWhenAllDisksAreSlow) {
   EXPECT_EQ(Elections(), elections);
 }
 
+TEST_F(SlowDiskTest, ReplicasStayOpenAndAcknowledgeWhenAllSyncsTakeSeconds) {
+  produce_every_ms_ = 50;
+  const uint64_t elections = Elections();
+  for (const int64_t sync_ms : {2'500, 6'000}) {
+    for (size_t at = 0; at < cluster_.size(); ++at) {
+      cluster_.machine(at).SetDiskLatency(300 * kMs);
+      cluster_.machine(at).SetDiskStalls({.one_in = 1, .duration_ns = sync_ms * kMs});
+    }
+    for (int second = 0; second < 40; ++second) {
+      world_.fabric.RunFor(kSecond);
+      for (size_t at = 0; at < cluster_.size(); ++at) {
+        for (const auto& replica : cluster_.machine(at).Replicas()) ASSERT_FALSE(replica->closed());
+      }
+    }
+    // A record waits for two rounds, and for those of a checkpoint.
+    EXPECT_LT(Measure(20 * kSecond).longest_ms, 5 * sync_ms);
+  }
+  EXPECT_EQ(Elections(), elections);
+}
+
+// Each round of the disk waits for the next period of the quota, and so does its answer.
+TEST_F(SlowDiskTest, ANodeThatLacksCpuIsNotTakenForOneWithASlowDisk) {
+  Machine& starved = cluster_.machine(1);
+  starved.SetDiskLatency(8 * kMs);
+  for (int period = 0; period < 600; ++period) {
+    starved.Pause();
+    world_.fabric.RunFor(98 * kMs);
+    starved.Resume();
+    world_.fabric.RunFor(2 * kMs);
+  }
+  EXPECT_EQ(CountersOf(1).slow_disk_handovers.value(), 0u);
+  EXPECT_FALSE(Says(0, "slow"));
+}
+
 TEST_F(SlowDiskTest, ALeaderWhoseDiskTheMajorityNeedsStays) {
   cluster_.machine(2).Crash(/*silent=*/false);
   world_.fabric.RunFor(3 * kSecond);

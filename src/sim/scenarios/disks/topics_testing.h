@@ -19,6 +19,8 @@ namespace cairn::sim {
 
 class TopicsTest : public SimClusterTest {
  protected:
+  using SimClusterTest::SimClusterTest;
+
   static constexpr int64_t kRecordBytes = 20'000;
 
   // For three minutes at most. The condition is checked once a second.

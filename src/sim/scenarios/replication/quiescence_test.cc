@@ -177,6 +177,60 @@ TEST_F(QuiescenceTest, GroupsSleepWithALiveMajorityAndWakeForTheReturningNode) {
   ExpectQuiescence();
 }
 
+TEST_F(QuiescenceTest, ASlowFollowerCostsNoMessagesBetweenTheOthers) {
+  const size_t other = 3 - leader_ - follower_;
+  const auto received = [&] {
+    return cluster_.machine(other).node().peer_counters().messages_received;
+  };
+  const auto received_in_three_seconds = [&] {
+    const uint64_t before = received();
+    world_.fabric.RunFor(3 * kSecond);
+    return received() - before;
+  };
+  const uint64_t at_rest = received_in_three_seconds();
+
+  cluster_.machine(follower_).SetDiskStalls({.one_in = 1, .duration_ns = 20 * kSecond});
+  size_t written = 0;
+  for (const GroupId group : groups_) {
+    if (LeaderOf(group) != leader_) continue;
+    Write(group);
+    ++written;
+  }
+  // Each write costs its entries and a Quiesce.
+  EXPECT_LE(received_in_three_seconds(), at_rest + 3 * written);
+}
+
+TEST_F(QuiescenceTest, ASilentNodeWakesNoGroupThatItDoesNotLead) {
+  std::vector<GroupId> others = groups_;
+  std::erase_if(others, [this](GroupId group) { return LeaderOf(group) == follower_; });
+  const NodeId silent = cluster_.machine(follower_).node().id();
+  cluster_.machine(follower_).Pause();
+
+  for (int step = 0; step < 30; ++step) {
+    world_.fabric.RunFor(100 * kMs);
+    for (const GroupId group : others) {
+      ASSERT_TRUE(On(LeaderOf(group), group)->replica->sleeps()) << step;
+    }
+  }
+  for (const GroupId group : others) {
+    EXPECT_EQ(On(LeaderOf(group), group)->replica->SyncOf(silent),
+              consensus::FollowerSync::kBehind);
+  }
+}
+
+TEST_F(QuiescenceTest, AStuckShardLosesItsLeadersWhileTheOtherOneSendsMessages) {
+  cluster_.machine(leader_).SetControllerLoopHangs(true);
+  world_.fabric.RunFor(kFailoverNs + 200 * kMs);
+  for (const GroupId group : groups_) {
+    const bool is_stuck = consensus::SpreadOf(group) % 2 == 0;
+    if (is_stuck) {
+      EXPECT_NE(LeaderOf(group, leader_), 3u) << group.value();
+    }
+  }
+  cluster_.machine(leader_).SetControllerLoopHangs(false);
+  ExpectQuiescence();
+}
+
 TEST_F(QuiescenceTest, ASleepingLeaderStepsDownWhenItsLastFollowerFails) {
   cluster_.machine(follower_).Crash(true);
   world_.fabric.RunFor(10 * kSecond);
