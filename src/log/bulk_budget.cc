@@ -25,6 +25,8 @@ constexpr int64_t kMeasureAgainAfterNs = 10'000'000'000;
 constexpr int64_t kTrialDrainNs = 150'000'000;
 
 constexpr double kCutFactor = 0.88;
+// The minimum rate cannot halve, so 15 cuts to it count as much.
+constexpr double kCutAtMinimumFactor = 1.05;
 constexpr double kProbeFactor = 0.25;
 // These raises take the rate back to where it was cut, and a little beyond.
 constexpr int kCarefulRaises = 40;
@@ -123,7 +125,8 @@ void BulkBudget::EndWindowIfDue(int64_t now_ns) {
 }
 
 void BulkBudget::NoteQuietWindow(int64_t commit_ns, int64_t now_ns) {
-  noise_.NoteQuietWindow(commit_ns, DisturbedAboveNs(commit_ns), now_ns);
+  noise_.NoteQuietWindow({commit_ns, window_.commits_ns.size()}, DisturbedAboveNs(commit_ns),
+                         now_ns);
   slow_windows_ = 0;
   // One stall must not make slow commits look normal.
   const int64_t bounded_ns = std::min(commit_ns, 2 * DisturbedAboveNs(undisturbed_ns_));
@@ -155,7 +158,7 @@ void BulkBudget::Adapt(int64_t commit_ns, double used_rate, int64_t now_ns) {
 
   if (commit_ns > DisturbedAboveNs(undisturbed_ns_)) {
     ++slow_windows_;
-    if (slow_windows_ >= noise_.WindowsForProof(commit_ns, now_ns))
+    if (slow_windows_ >= noise_.WindowsForProof({commit_ns, window_.commits_ns.size()}, now_ns))
       Cut(commit_ns, used_rate, now_ns);
     return;
   }
@@ -177,6 +180,7 @@ void BulkBudget::Cut(int64_t commit_ns, double used_rate, int64_t now_ns) {
   raise_factor_ = kCarefulRaiseFactor;
 
   uncut_rate_ = std::max(uncut_rate_, sustained_rate);
+  if (rate_ <= kMinBytesPerSecond) uncut_rate_ *= kCutAtMinimumFactor;
   if (rate_ > uncut_rate_ / 2) return;
   trial_began_ns_ = now_ns;
   paid_until_ns_ = now_ns + kMaxPauseNs;

@@ -7,14 +7,20 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 
 namespace cairn::log {
 
 class CommitNoise {
  public:
-  // A commit is slow if it takes longer than `slow_above_ns`, judged by this window's time.
-  void NoteQuietWindow(int64_t commit_ns, int64_t slow_above_ns, int64_t now_ns) {
+  struct Window {
+    int64_t median_ns;
+    size_t commits;
+  };
+
+  // Compared with this window, one whose median exceeds `slow_above_ns` is slow.
+  void NoteQuietWindow(Window window, int64_t slow_above_ns, int64_t now_ns) {
     if (now_ns - noted_ns_ > kForgetAfterNs) *this = CommitNoise();
     noted_ns_ = now_ns;
 
@@ -22,12 +28,16 @@ class CommitNoise {
     windows_ = std::min(windows_ + 1, kRememberedWindows);
     share_ += ((was_slow ? 1 : 0) - share_) / windows_;
     peak_ns_ = std::max(peak_ns_ - peak_ns_ / kRememberedWindows, was_slow ? previous_ns_ : 0);
-    previous_ns_ = commit_ns;
+    previous_ns_ = window.median_ns;
+    commits_ += (static_cast<double>(window.commits) - commits_) / windows_;
   }
 
-  // How many slow windows in a row show that noise is not the cause, if the last took `commit_ns`.
-  int WindowsForProof(int64_t commit_ns, int64_t now_ns) const {
-    if (!IsNoisy(now_ns) || commit_ns > 2 * peak_ns_) return 1;
+  // How many slow windows in a row show that noise is not the cause, if `last` is one of them.
+  int WindowsForProof(Window last, int64_t now_ns) const {
+    // The median of many more commits is steadier.
+    const bool is_comparable = static_cast<double>(last.commits) <= 4 * commits_;
+    if (!IsNoisy(now_ns) || !is_comparable || last.median_ns > 2 * peak_ns_) return 1;
+
     int windows = 1;
     for (double chance = share_; chance > kErrorChance && windows < kMaxWindows; chance *= share_) {
       ++windows;
@@ -49,7 +59,8 @@ class CommitNoise {
   static constexpr int kMaxWindows = 8;
 
   int windows_ = 0;
-  double share_ = 0;
+  double share_ = 0;    // of slow windows
+  double commits_ = 0;  // in the average window
   int64_t peak_ns_ = 0;
   int64_t previous_ns_ = 0;
   int64_t noted_ns_ = 0;

@@ -27,9 +27,9 @@ class CpuDelay {
 
  private:
   // A CPU quota stops a process for less than its period of 100 ms. A longer delay is a pause.
-  static constexpr int64_t kMaxLateMs = 200;
-  // The thread waits before and after the operation, and timers see only a part of a wait.
-  static constexpr int64_t kWaitsPerOperation = 3;
+  static constexpr int64_t kMaxLateMs = 100;
+  // A round waits for the CPU about three times, and timers may see only half of such a wait.
+  static constexpr int64_t kWaitsPerOperation = 6;
 
   mutable base::Mutex mutex_;
   RecentPeak late_ms_ CAIRN_GUARDED_BY(mutex_){1'000};

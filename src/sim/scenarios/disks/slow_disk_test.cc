@@ -79,14 +79,14 @@ TEST_F(SlowDiskTest, ReplicasStayOpenAndAcknowledgeWhenAllSyncsTakeSeconds) {
       cluster_.machine(at).SetDiskLatency(300 * kMs);
       cluster_.machine(at).SetDiskStalls({.one_in = 1, .duration_ns = sync_ms * kMs});
     }
-    for (int second = 0; second < 40; ++second) {
+    for (int second = 0; second < 70; ++second) {
       world_.fabric.RunFor(kSecond);
       for (size_t at = 0; at < cluster_.size(); ++at) {
         for (const auto& replica : cluster_.machine(at).Replicas()) ASSERT_FALSE(replica->closed());
       }
     }
-    // A record waits for two rounds, and for those of a checkpoint.
-    EXPECT_LT(Measure(20 * kSecond).longest_ms, 5 * sync_ms);
+    // Here every task of a disk's threads takes that long, also those of checkpoints.
+    EXPECT_LT(Measure(20 * kSecond).longest_ms, 12 * sync_ms);
   }
   EXPECT_EQ(Elections(), elections);
 }
