@@ -126,7 +126,7 @@ TEST_P(JitteryBudgetTest, BulkWorkStillMakesRoomForProducers) {
   bandwidth_ = 125e6;
   commit_bytes_ = 90'000;
   commit_every_ms_ = 2;
-  Run(5);
+  Run(15);
   EXPECT_LT(Run(30).p99_ms, 30);
 }
 
