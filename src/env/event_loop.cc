@@ -35,6 +35,8 @@ constexpr size_t kKeptTaskCapacity = 8192;
 // many loops it follows relayed tasks. The way of an append has up to four rounds and two loops.
 constexpr int kMaxRounds = 8;
 constexpr int kMaxHops = 4;
+// Thousands of timers may be due at once. Sockets and tasks have their turn after so many.
+constexpr int kMaxTimersPerTurn = 256;
 // More waiting tasks are worth a wake-up: they would keep the lending thread from its own work,
 // such as the disk's next sync.
 constexpr size_t kMaxBorrowedTasks = 4;
@@ -258,11 +260,11 @@ class EventLoop::Impl {
 
   void RunTimers() {
     const int64_t now_ns = SystemClock().MonotonicNs();
-    while (!stopping_) {
+    for (int count = 0; !stopping_; ++count) {
       Task task;
       {
         base::MutexLock lock(mutex_);
-        task = timers_.TakeDue(now_ns);
+        if (count < kMaxTimersPerTurn) task = timers_.TakeDue(now_ns);
         if (!task) alarm_is_late_ = true;  // the next timer, if any, needs the alarm
       }
       if (!task) break;

@@ -24,6 +24,8 @@ constexpr int64_t kUsualCatchUpMs = 3'000;
 // the reports fresh.
 constexpr int64_t kPausePerRoundTime = 3;
 constexpr int64_t kMaxRoundPauseMs = 2'000;
+// Between two tasks, the shard serves its connections.
+constexpr size_t kGroupsPerTask = 128;
 
 void MergeKept(KeptGroups& all, KeptGroups found) {
   all.views.merge(found.views);
@@ -31,6 +33,47 @@ void MergeKept(KeptGroups& all, KeptGroups found) {
   std::ranges::move(found.notes, std::back_inserter(all.notes));
   std::ranges::copy(found.awake, std::back_inserter(all.awake));
   std::ranges::copy(found.not_led, std::back_inserter(all.not_led));
+}
+
+// One shard's part of a round.
+struct ShardRound {
+  GroupKeeper keeper;
+  std::shared_ptr<const MetadataView> view;
+  broker::ReplicaHost* host;
+  std::vector<GroupId> groups;
+  absl::AnyInvocable<void(KeptGroups)> done;
+  std::shared_ptr<const std::atomic<bool>> stopped;  // the host may then be gone
+  size_t visited = 0;
+  KeptGroups kept = {};
+};
+
+void VisitLedGroup(ShardRound& round, GroupId group) {
+  const Metadata& metadata = round.view->metadata;
+  const auto hosted = round.host->Find(group);
+  if (hosted == nullptr || hosted->replica == nullptr || !hosted->replica->is_leader() ||
+      metadata.FindPartition(group) == nullptr) {
+    return round.kept.not_led.push_back(group);
+  }
+
+  const Topic& topic = *metadata.FindTopic(TopicOf(group));
+  if (!hosted->partition->awaits_gap()) {
+    return round.keeper.KeepPartition(*hosted->replica, topic, round.kept);
+  }
+  // A new voter would not know of the loss, and could take over too early.
+  GroupKeeper observer = round.keeper;
+  observer.informed = false;
+  observer.KeepPartition(*hosted->replica, topic, round.kept);
+}
+
+void PostRound(env::Executor& loop, ShardRound posted) {
+  loop.Post([&loop, round = std::move(posted)]() mutable {
+    if (*round.stopped) return;
+    const size_t end = std::min(round.visited + kGroupsPerTask, round.groups.size());
+    while (round.visited < end) VisitLedGroup(round, round.groups[round.visited++]);
+    if (round.visited == round.groups.size()) return round.done(std::move(round.kept));
+    round.host->heartbeats(round.groups.front())->NoteProgress();
+    PostRound(loop, std::move(round));
+  });
 }
 
 }  // namespace
@@ -72,26 +115,12 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
   for (const GroupId group : groups_.TakeDue()) due[host->executors(group).loop].push_back(group);
   const base::Gather<KeptGroups> round([this](KeptGroups kept) { EndRound(std::move(kept)); });
   for (auto& [loop, groups] : due) {
-    loop->Post([keeper, view, host, visited = std::move(groups),
-                done = scope_.Bind(round.Part(&MergeKept))]() mutable {
-      KeptGroups kept;
-      for (const GroupId group : visited) {
-        host->heartbeats(group)->NoteProgress();
-        const auto hosted = host->Find(group);
-        if (hosted == nullptr || hosted->replica == nullptr || !hosted->replica->is_leader() ||
-            view->metadata.FindPartition(group) == nullptr) {
-          kept.not_led.push_back(group);
-        } else if (hosted->partition->awaits_gap()) {
-          // A new voter would not know of the loss, and could take over too early.
-          GroupKeeper observer = keeper;
-          observer.informed = false;
-          observer.KeepPartition(*hosted->replica, *view->metadata.FindTopic(TopicOf(group)), kept);
-        } else {
-          keeper.KeepPartition(*hosted->replica, *view->metadata.FindTopic(TopicOf(group)), kept);
-        }
-      }
-      done(std::move(kept));
-    });
+    PostRound(*loop, {.keeper = keeper,
+                      .view = view,
+                      .host = host,
+                      .groups = std::move(groups),
+                      .done = scope_.Bind(round.Part(&MergeKept)),
+                      .stopped = scope_.stop_flag()});
   }
 }
 

@@ -10,8 +10,9 @@ namespace {
 
 // Each punctual heartbeat takes this part of the slack away: half of it in about seven seconds.
 constexpr int64_t kSlackDecay = 64;
-// Most listeners have less to do than to read the clock.
-constexpr size_t kListenersPerStep = 64;
+// On a starved node, one pass over thousands of listeners takes seconds, in which the shard's
+// connections would time out.
+constexpr size_t kListenersPerTask = 128;
 
 }  // namespace
 
@@ -118,14 +119,35 @@ void ShardHeartbeats::Add(GroupId group, std::weak_ptr<Listener> listener) {
   listeners_[group] = std::move(listener);
 }
 
-void ShardHeartbeats::Notify(const std::function<void(Listener&)>& call) {
-  size_t calls = 0;
-  std::erase_if(listeners_, [&](const auto& entry) {
-    const auto listener = entry.second.lock();
-    if (listener != nullptr) call(*listener);
-    if (++calls % kListenersPerStep == 0) NoteProgress();
-    return listener == nullptr;
+void ShardHeartbeats::Notify(Event event, NodeId peer) {
+  // A new connection causes several epochs in a row, and one pass covers them all.
+  const bool is_waiting = std::ranges::any_of(notices_, [&](const Notice& notice) {
+    return notice.event == event && notice.peer == peer && notice.next == GroupId();
   });
+  if (is_waiting) return;
+  notices_.push_back({.event = event, .peer = peer});
+  if (notices_.size() == 1) ContinueNotices();
+}
+
+void ShardHeartbeats::ContinueNotices() {
+  const Notice notice = notices_.front();
+  auto entry = listeners_.lower_bound(notice.next);
+  for (size_t calls = 0; calls < kListenersPerTask && entry != listeners_.end(); ++calls) {
+    if (const auto listener = entry->second.lock()) {
+      std::invoke(notice.event, *listener, notice.peer);
+      ++entry;
+    } else {
+      entry = listeners_.erase(entry);
+    }
+  }
+
+  if (entry == listeners_.end()) {
+    notices_.pop_front();
+  } else {
+    notices_.front().next = entry->first;
+  }
+  if (!notices_.empty()) scope_.Post([this] { ContinueNotices(); });
+  NoteProgress();
 }
 
 void ShardHeartbeats::Receive(NodeId from, const NodeHeartbeat& heartbeat) {
@@ -144,9 +166,10 @@ void ShardHeartbeats::Receive(NodeId from, const NodeHeartbeat& heartbeat) {
   }
   const bool was_silent = peer.silent;
   if (heartbeat.epoch != peer.last.epoch) {
-    Notify([from](Listener& listener) { listener.OnPeerChanged(from); });
+    Notify(&Listener::OnPeerChanged, from);
   } else if (peer.silent) {
-    Notify([from](Listener& listener) { listener.OnPeerBack(from); });
+    Notify(&Listener::OnPeerBack, from);
+    if (now_ms - peer.silent_since_ms >= kInSyncMs) Notify(&Listener::OnPeerAbsent, from);
   }
   peer.last = heartbeat;
   peer.heartbeat_ms = peer.heard_ms = now_ms;
@@ -160,7 +183,7 @@ void ShardHeartbeats::OnDisconnected(NodeId id) {
   if (peer == peers_.end()) return;
   peer->second.echoes.reset();
   if (std::exchange(peer->second.slack_ms, 0) == 0) return;
-  if (peer->second.silent) Notify([id](Listener& listener) { listener.OnPeerSilent(id); });
+  if (peer->second.silent) Notify(&Listener::OnPeerSilent, id);
 }
 
 void ShardHeartbeats::Tick() {
@@ -179,7 +202,7 @@ void ShardHeartbeats::Watch(NodeId id, Peer& peer, int64_t now_ms) {
   if (peer.silent) {
     if (peer.absent || now_ms - peer.silent_since_ms < kInSyncMs) return;
     peer.absent = true;
-    return Notify([id](Listener& listener) { listener.OnPeerAbsent(id); });
+    return Notify(&Listener::OnPeerAbsent, id);
   }
 
   if (peer.echoes && SendEcho(id, peer.echoes->group, now_ms)) peer.echoes->last_ms = now_ms;
@@ -194,7 +217,7 @@ void ShardHeartbeats::Watch(NodeId id, Peer& peer, int64_t now_ms) {
   if (was_late_ || now_ms - peer.heard_ms <= election_ms + peer.slack_ms - interval_ms) return;
   peer.silent = true;
   peer.silent_since_ms = now_ms;
-  Notify([id](Listener& listener) { listener.OnPeerSilent(id); });
+  Notify(&Listener::OnPeerSilent, id);
 }
 
 ShardHeartbeats& NodeHeartbeats::AddShard(env::Executor& loop) {
@@ -250,7 +273,7 @@ void NodeHeartbeats::OnProgress(const ShardHeartbeats& shard) {
   for (const NodeId peer : announced) {
     for (const auto& each : shards_) {
       each->scope_.Post([&one = *each, peer] {
-        one.Notify([peer](auto& listener) { listener.OnPeerExpectsHeartbeats(peer); });
+        one.Notify(&ShardHeartbeats::Listener::OnPeerExpectsHeartbeats, peer);
       });
     }
   }

@@ -17,6 +17,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -38,16 +39,17 @@ class NodeHeartbeats;
 // What one shard knows of the other nodes. Belongs to the shard's loop.
 class ShardHeartbeats {
  public:
-  // A replica. Its callbacks must not add or remove listeners.
+  // A replica. Its callbacks must not add or remove listeners. On a shard with many of them, they
+  // come a few tasks after their event.
   class Listener {
    public:
     virtual ~Listener() = default;
-    // The replica on `peer` may have changed. HeardMs is still that of the heartbeat before.
+    // The replica on `peer` may have changed.
     virtual void OnPeerChanged(NodeId peer) = 0;
     virtual void OnPeerSilent(NodeId peer) = 0;
-    // The peer has been silent for kInSyncMs.
+    // The peer has been silent for kInSyncMs, or is heard again after that.
     virtual void OnPeerAbsent(NodeId peer) = 0;
-    // The peer is heard again, and no message was lost. SilentSinceMs is still that of its silence.
+    // The peer is heard again, and no message was lost.
     virtual void OnPeerBack(NodeId peer) = 0;
     // The peer has got a new epoch from this node: its followers expect heartbeats.
     virtual void OnPeerExpectsHeartbeats(NodeId peer) = 0;
@@ -104,12 +106,21 @@ class ShardHeartbeats {
     std::optional<Echoes> echoes;
   };
 
+  using Event = void (Listener::*)(NodeId peer);
+  // An event on its way to all listeners.
+  struct Notice {
+    Event event;
+    NodeId peer;
+    GroupId next = {};  // the listeners before this one have it
+  };
+
   void Tick();
   void Watch(NodeId id, Peer& peer, int64_t now_ms);
   bool IsOverdue(const Peer& peer, int64_t now_ms) const;
   bool SendEcho(NodeId peer, GroupId group, int64_t now_ms);
   void OnDisconnected(NodeId id);
-  void Notify(const std::function<void(Listener&)>& call);
+  void Notify(Event event, NodeId peer);
+  void ContinueNotices();
 
   NodeHeartbeats& node_;
   env::Scope scope_;
@@ -118,7 +129,8 @@ class ShardHeartbeats {
   bool was_late_ = false;  // the last tick
   std::map<NodeId, Peer> peers_;
   std::map<GroupId, std::weak_ptr<Listener>> listeners_;
-  size_t live_listeners_ = 0;  // when Add last removed the expired ones
+  size_t live_listeners_ = 0;   // when Add last removed the expired ones
+  std::deque<Notice> notices_;  // at most two for each event and peer
 };
 
 // Thread-safe after Start.

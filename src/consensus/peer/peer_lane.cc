@@ -70,13 +70,16 @@ void PeerLane::Connect(const PeerIdentity& peer, const std::string& address,
 }
 
 // It counts checks, not time, so that a pause of either shard adds only one.
-void PeerLane::CheckSilence(NodeId node) {
+void PeerLane::CheckSilence(NodeId node, int64_t posted_ns) {
+  constexpr int64_t kBehindAfterNs = 100'000'000;
   constexpr int kChecksPerPing = 4;
   constexpr int kMaxSilentChecks = 9;  // an idle end sends a ping within six
   const auto found = outgoing_.find(node);
   if (found == outgoing_.end() || !found->second.link->up()) return;
   Outgoing& lane = found->second;
   const int64_t now_ns = context_->deps.clock->MonotonicNs();
+  // Under overload, the peer's pings are late, too, and new connections would add to the load.
+  if (now_ns - posted_ns > kBehindAfterNs) lane.silent_checks = 0;
   if (now_ns - lane.checked_ns < context_->options.ping_after_ns / kChecksPerPing) return;
   const bool is_heard =
       lane.link->channel()->last_heard_ns() >= std::exchange(lane.checked_ns, now_ns);

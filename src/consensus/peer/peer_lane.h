@@ -40,7 +40,7 @@ class PeerLane final : private PeerIncoming::Owner, private PeerTransport::Handl
   void Disconnect(NodeId node);
   // A heartbeat shows that all shards of the node run. If its lane stays silent all the same, the
   // connection is broken rather than busy, and fails early.
-  void CheckSilence(NodeId node);
+  void CheckSilence(NodeId node, int64_t posted_ns);
   // Calls back at once if there is no connection, and also when it ends.
   void NotifyWritable(NodeId node, absl::AnyInvocable<void()> callback);
 

@@ -297,7 +297,8 @@ class PeerTransport::Impl : public std::enable_shared_from_this<Impl>, public Pe
   }
 
   void OnNodeHeartbeat(NodeId from) override {
-    OnEachLane([from](PeerLane& lane) { lane.CheckSilence(from); });
+    const int64_t now_ns = context_->deps.clock->MonotonicNs();
+    OnEachLane([from, now_ns](PeerLane& lane) { lane.CheckSilence(from, now_ns); });
   }
 
   void OnIncomingClosed(const std::shared_ptr<PeerIncoming>& incoming) override {

@@ -25,6 +25,12 @@ class CpuDelay {
     return kWaitsPerOperation * late_ms_.Get(now_ms);
   }
 
+  // True if the node has lately waited for a whole period of a CPU quota.
+  bool IsStarved(int64_t now_ms) const {
+    const base::MutexLock lock(mutex_);
+    return late_ms_.Get(now_ms) >= kMaxLateMs;
+  }
+
  private:
   // A CPU quota stops a process for less than its period of 100 ms. A longer delay is a pause.
   static constexpr int64_t kMaxLateMs = 100;

@@ -159,7 +159,7 @@ void RaftReplica::OnPeerSilent(NodeId peer) {
   if (outboxes_.contains(peer) && !HearsMajority()) WakeOutbox(peer);
 }
 
-// The follower has left the in-sync list.
+// The follower has left the in-sync list, or has returned to it.
 void RaftReplica::OnPeerAbsent(NodeId peer) {
   if (outboxes_.contains(peer)) quiescence_.CallWatcher();
 }
@@ -167,8 +167,7 @@ void RaftReplica::OnPeerAbsent(NodeId peer) {
 void RaftReplica::OnPeerBack(NodeId peer) {
   const auto outbox = outboxes_.find(peer);
   if (!Runs() || outbox == outboxes_.end()) return;
-  if (!outbox->second->IsQuiescedAt(core_->last_index())) return WakeOutbox(peer);
-  if (SyncOf(peer) != FollowerSync::kInSync) quiescence_.CallWatcher();
+  if (!outbox->second->IsQuiescedAt(core_->last_index())) WakeOutbox(peer);
 }
 
 void RaftReplica::OnPeerExpectsHeartbeats(NodeId peer) {

@@ -23,7 +23,8 @@ void RaftReplica::CreditDisk() {
   const int64_t progress_ms = dependencies_.group_commit->progress_ms(*log_);
   const int64_t now_ms = NowMs();
   // This spares the usual message the lock of the comparison.
-  const bool is_slow = slow_disk_.waits() && now_ms - progress_ms >= DiskComparison::kStallMs;
+  const bool is_slow =
+      slow_disk_.waits_since_ms() && now_ms - progress_ms >= DiskComparison::kStallMs;
   const int64_t peer_stall_ms = is_slow ? dependencies_.counters->disks.BestRecentMs(now_ms) : 0;
   core_->OnDiskProgress(slow_disk_.StallStartMs(progress_ms, peer_stall_ms, now_ms));
 }
@@ -38,7 +39,8 @@ void RaftReplica::WatchOwnDisk() {
   const int64_t late_ms =
       slow_disk_.Update(persisted_, core_->commit_index(), counters.slow_disk, now_ms);
   if (late_ms == 0 || space_.is_held()) return;
-  const int64_t stalled_ms = now_ms - dependencies_.group_commit->progress_ms(*log_);
+  const int64_t stalled_ms = now_ms - std::max(dependencies_.group_commit->progress_ms(*log_),
+                                               slow_disk_.waits_since_ms().value_or(now_ms));
   if (stalled_ms < counters.cpu_delay.ExcusedMs(now_ms)) return;
   const std::vector<NodeId> successors = BetterSuccessors(late_ms);
   if (successors.empty()) return;

@@ -79,6 +79,11 @@ int64_t RaftReplica::QuorumDelayMs() const {
 
 int64_t RaftReplica::HeartbeatPauseMs(NodeId node, const PeerOutbox& outbox) const {
   if (!options_.quiesces || !HearsNodeOf(node)) return 0;
+  if (outbox.SilentMs() == 0) return DelayMs(node);
+  // The message is much more likely queued than dropped, and the node has no CPU for another one.
+  if (core_->IsIdle() && dependencies_.counters->cpu_delay.IsStarved(NowMs())) {
+    return std::max(DelayMs(node), options_.timeouts.longest_ms());
+  }
   const int64_t backoff_ms =
       std::min(outbox.SilentSinceWakeMs() / kSilencePerPause, 2 * options_.timeouts.election_ms);
   return std::max(DelayMs(node), backoff_ms);

@@ -37,7 +37,7 @@ class SlowDiskWatch {
     kAlone,       // the group would do better without this disk
   };
   void NoteWait(Wait wait, int64_t now_ms);
-  bool waits() const { return waits_since_ms_.has_value(); }
+  std::optional<int64_t> waits_since_ms() const { return waits_since_ms_; }
   // The time from which the core counts a stall. The disk last finished something at `progress_ms`,
   // and the best peer's disk has lately stalled for `peer_stall_ms`.
   int64_t StallStartMs(int64_t progress_ms, int64_t peer_stall_ms, int64_t now_ms) const;

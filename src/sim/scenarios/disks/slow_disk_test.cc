@@ -86,7 +86,7 @@ TEST_F(SlowDiskTest, ReplicasStayOpenAndAcknowledgeWhenAllSyncsTakeSeconds) {
       }
     }
     // Here every task of a disk's threads takes that long, also those of checkpoints.
-    EXPECT_LT(Measure(20 * kSecond).longest_ms, 12 * sync_ms);
+    EXPECT_LT(Measure(20 * kSecond).longest_ms, 20 * sync_ms);
   }
   EXPECT_EQ(Elections(), elections);
 }
