@@ -91,16 +91,19 @@ TEST_F(SlowDiskTest, ReplicasStayOpenAndAcknowledgeWhenAllSyncsTakeSeconds) {
   EXPECT_EQ(Elections(), elections);
 }
 
-// Each round of the disk waits for the next period of the quota, and so does its answer.
+// The node runs for a tenth of each period of its quota, and its disk's threads in every fourth.
 TEST_F(SlowDiskTest, ANodeThatLacksCpuIsNotTakenForOneWithASlowDisk) {
   Machine& starved = cluster_.machine(1);
-  starved.SetDiskLatency(8 * kMs);
-  for (int period = 0; period < 600; ++period) {
+  // Every other heartbeat interval begins with a pause.
+  world_.fabric.RunFor((599 - NowMs() % 300) * kMs);
+  for (int period = 0; period < 400; ++period) {
     starved.Pause();
-    world_.fabric.RunFor(98 * kMs);
+    starved.SetHangs(period % 4 != 0);
+    world_.fabric.RunFor(90 * kMs);
     starved.Resume();
-    world_.fabric.RunFor(2 * kMs);
+    world_.fabric.RunFor(10 * kMs);
   }
+  starved.SetHangs(false);
   EXPECT_EQ(CountersOf(1).slow_disk_handovers.value(), 0u);
   EXPECT_FALSE(Says(0, "slow"));
 }
