@@ -200,9 +200,9 @@ class ReplicaHost {
 
  private:
   // Enough to keep a core busy while the elections wait for syncs (docs/adr/0097).
-  static constexpr size_t kMaxElectionsPerShard = 128;
+  static constexpr uint32_t kMaxElectionsPerShard = 128;
   // Fewer, because a partition takes no writes during its transfer.
-  static constexpr size_t kMaxTransfersPerShard = 32;
+  static constexpr uint32_t kMaxTransfersPerShard = 32;
 
   struct Shard {
     Shard(const Dependencies& d, const ShardExecutors& e, consensus::RaftCounters& counters,

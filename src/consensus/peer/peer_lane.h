@@ -39,7 +39,8 @@ class PeerLane final : private PeerIncoming::Owner, private PeerTransport::Handl
                const std::function<void(const absl::Status&)>& on_state);
   void Disconnect(NodeId node);
   // A heartbeat shows that all shards of the node run. If its lane stays silent all the same, the
-  // connection is broken rather than busy, and fails early.
+  // connection is broken rather than busy, and fails early. That holds only while this shard keeps
+  // up: the call was posted at `posted_ns`.
   void CheckSilence(NodeId node, int64_t posted_ns);
   // Calls back at once if there is no connection, and also when it ends.
   void NotifyWritable(NodeId node, absl::AnyInvocable<void()> callback);

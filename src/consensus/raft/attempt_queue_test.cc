@@ -58,5 +58,19 @@ TEST_F(AttemptQueueTest, ALowPriorityWaitsForLaterAttempts) {
   EXPECT_EQ(called_, "cb");
 }
 
+TEST_F(AttemptQueueTest, ANodeThatLacksCpuUsesFewerPlacesUntilThatEnds) {
+  AttemptQueue queue(loop_, 8);
+  queue.SetLacksCpu(true);
+  const auto first = queue.Enter(AttemptQueue::Priority::kNormal, [] {});
+  const auto second = queue.Enter(AttemptQueue::Priority::kNormal, [] {});
+  const auto third = queue.Enter(AttemptQueue::Priority::kNormal, [] {});
+  EXPECT_FALSE(queue.IsAdmitted(second));
+
+  queue.SetLacksCpu(false);
+  queue.Leave(first);
+  EXPECT_TRUE(queue.IsAdmitted(second));
+  EXPECT_TRUE(queue.IsAdmitted(third));
+}
+
 }  // namespace
 }  // namespace cairn::consensus

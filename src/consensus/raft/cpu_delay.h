@@ -25,10 +25,10 @@ class CpuDelay {
     return kWaitsPerOperation * late_ms_.Get(now_ms);
   }
 
-  // True if the node has lately waited for a whole period of a CPU quota.
+  // True if the node has lately waited for half a period of a CPU quota.
   bool IsStarved(int64_t now_ms) const {
     const base::MutexLock lock(mutex_);
-    return late_ms_.Get(now_ms) >= kMaxLateMs;
+    return late_ms_.Get(now_ms) >= kMaxLateMs / 2;
   }
 
  private:

@@ -27,6 +27,7 @@ bool RaftReplica::AdmitElection() {
                               ? AttemptQueue::Priority::kNormal
                               : AttemptQueue::Priority::kLow;
     election_.since_ms = now_ms;
+    queue->SetLacksCpu(dependencies_.counters->cpu_delay.IsStarved(NowMs()));
     election_.ticket = queue->Enter(priority, [weak = weak_from_this()] {
       if (const auto self = weak.lock()) self->OnElectionAdmitted();
     });
@@ -64,7 +65,9 @@ bool RaftReplica::ElectionNeedsItsPlace() const {
 
 void RaftReplica::EndElection() {
   const AttemptQueue::Ticket ticket = std::exchange(election_, {}).ticket;
-  if (ticket != 0) dependencies_.elections->Leave(ticket);
+  if (ticket == 0) return;
+  dependencies_.elections->SetLacksCpu(dependencies_.counters->cpu_delay.IsStarved(NowMs()));
+  dependencies_.elections->Leave(ticket);
 }
 
 // ---- transfers ----
@@ -76,6 +79,7 @@ void RaftReplica::TransferInTurn(NodeId to, std::string_view reason) {
 
   planned_transfer_ = {.to = to, .term = core_->term(), .reason = reason};
   if (transfer_.ticket == 0) {
+    queue->SetLacksCpu(dependencies_.counters->cpu_delay.IsStarved(NowMs()));
     transfer_.ticket = queue->Enter(AttemptQueue::Priority::kNormal, [weak = weak_from_this()] {
       if (const auto self = weak.lock()) self->OnTransferAdmitted();
     });
@@ -116,7 +120,9 @@ bool RaftReplica::TransferNeedsItsPlace() const {
 
 void RaftReplica::EndTransfer() {
   const AttemptQueue::Ticket ticket = std::exchange(transfer_, {}).ticket;
-  if (ticket != 0) dependencies_.transfers->Leave(ticket);
+  if (ticket == 0) return;
+  dependencies_.transfers->SetLacksCpu(dependencies_.counters->cpu_delay.IsStarved(NowMs()));
+  dependencies_.transfers->Leave(ticket);
 }
 
 // ---- both ----
