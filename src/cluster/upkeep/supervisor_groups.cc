@@ -67,7 +67,7 @@ void VisitLedGroup(ShardRound& round, GroupId group) {
 
 void PostRound(env::Executor& loop, ShardRound posted) {
   loop.Post([&loop, round = std::move(posted)]() mutable {
-    if (*round.stopped) return;
+    if (*round.stopped) return round.done({});
     const size_t end = std::min(round.visited + kGroupsPerTask, round.groups.size());
     while (round.visited < end) VisitLedGroup(round, round.groups[round.visited++]);
     if (round.visited == round.groups.size()) return round.done(std::move(round.kept));
