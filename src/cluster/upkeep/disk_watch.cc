@@ -107,7 +107,8 @@ void DiskWatch::OnProbed(const absl::Status& status, int64_t took_ms, DiskState 
   looks_ = 0;
   if (status.ok()) {
     dependencies_.disks->NoteProbe(took_ms, NowMs());
-    sync_ms_.push_back(std::max<int64_t>(took_ms - dependencies_.cpu_delay->ExcusedMs(NowMs()), 0));
+    // On a node that lacks CPU, the time says nothing about the disk.
+    if (!dependencies_.cpu_delay->IsStarved(NowMs())) sync_ms_.push_back(took_ms);
   }
   if (sync_ms_.size() > kTimedProbes) sync_ms_.pop_front();
   if (measured.use) measured.use->sync_ms = MedianSyncMs();

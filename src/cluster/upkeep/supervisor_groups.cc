@@ -1,6 +1,8 @@
 // Supervisor: its rounds over the partitions that this node leads, and their reports.
 #include <algorithm>
 #include <iterator>
+#include <map>
+#include <set>
 #include <utility>
 
 #include "base/gather.h"
@@ -26,6 +28,8 @@ constexpr int64_t kPausePerRoundTime = 3;
 constexpr int64_t kMaxRoundPauseMs = 2'000;
 // Between two tasks, the shard serves its connections.
 constexpr size_t kGroupsPerTask = 128;
+// A node that lags in more of this node's groups is busy catching up, and would lead badly.
+constexpr size_t kMaxLaggingOfPreferredLeader = 128;
 
 void MergeKept(KeptGroups& all, KeptGroups found) {
   all.views.merge(found.views);
@@ -35,12 +39,22 @@ void MergeKept(KeptGroups& all, KeptGroups found) {
   std::ranges::copy(found.not_led, std::back_inserter(all.not_led));
 }
 
+std::set<NodeId> NodesThatCatchUp(const std::vector<LagReport::Replica>& lagging) {
+  std::map<NodeId, size_t> counts;
+  std::set<NodeId> nodes;
+  for (const auto& [group, node] : lagging) {
+    if (++counts[node] > kMaxLaggingOfPreferredLeader) nodes.insert(node);
+  }
+  return nodes;
+}
+
 // One shard's part of a round.
 struct ShardRound {
   GroupKeeper keeper;
   std::shared_ptr<const MetadataView> view;
   broker::ReplicaHost* host;
   std::vector<GroupId> groups;
+  std::set<NodeId> catching_up;
   absl::AnyInvocable<void(KeptGroups)> done;
   std::shared_ptr<const std::atomic<bool>> stopped;  // the host may then be gone
   size_t visited = 0;
@@ -56,13 +70,20 @@ void VisitLedGroup(ShardRound& round, GroupId group) {
   }
 
   const Topic& topic = *metadata.FindTopic(TopicOf(group));
-  if (!hosted->partition->awaits_gap()) {
+  const NodeId preferred = metadata.FindPartition(group)->replicas.front();
+  const bool postpones_transfer = round.catching_up.contains(preferred);
+  if (!hosted->partition->awaits_gap() && !postpones_transfer) {
     return round.keeper.KeepPartition(*hosted->replica, topic, round.kept);
   }
+
+  GroupKeeper keeper = round.keeper;
   // A new voter would not know of the loss, and could take over too early.
-  GroupKeeper observer = round.keeper;
-  observer.informed = false;
-  observer.KeepPartition(*hosted->replica, topic, round.kept);
+  if (hosted->partition->awaits_gap()) keeper.informed = false;
+  if (postpones_transfer) {
+    keeper.knows_preferred_leaders = false;
+    round.kept.awake.push_back(group);
+  }
+  keeper.KeepPartition(*hosted->replica, topic, round.kept);
 }
 
 void PostRound(env::Executor& loop, ShardRound posted) {
@@ -113,12 +134,17 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
   env::ByExecutor<GroupId> due;
   for (const broker::ShardExecutors& shard : host->shards()) due[shard.loop].clear();
   for (const GroupId group : groups_.TakeDue()) due[host->executors(group).loop].push_back(group);
+  std::set<NodeId> catching_up = NodesThatCatchUp(groups_.Lagging());
+  // A node that is away gets no leadership in any case, and its groups may sleep.
+  std::erase_if(catching_up,
+                [this](NodeId node) { return !reachability_->since_ms.contains(node); });
   const base::Gather<KeptGroups> round([this](KeptGroups kept) { EndRound(std::move(kept)); });
   for (auto& [loop, groups] : due) {
     PostRound(*loop, {.keeper = keeper,
                       .view = view,
                       .host = host,
                       .groups = std::move(groups),
+                      .catching_up = catching_up,
                       .done = scope_.Bind(round.Part(&MergeKept)),
                       .stopped = scope_.stop_flag()});
   }
