@@ -100,7 +100,7 @@ void TakeStep(consensus::RaftReplica& replica, const std::optional<MembershipSte
         own != view.members.end() && (own->second.unfit_to_lead || own->second.disk_trouble);
     const std::string_view reason = ReasonForTransfer(view, target);
     if (!is_urgent) return replica.TransferInTurn(step->node, reason);
-    replica.Transfer(step->node, reason).IgnoreError();
+    replica.Transfer(step->node, reason).IgnoreError();  // the next round tries again
     return;
   }
 
