@@ -207,11 +207,17 @@ TEST_F(PeerTransportTest, ASilentLaneFailsEarlyOnlyWhileItsShardRuns) {
   connection->Write(Join(welcome.Take()), [](const absl::Status&) {});
 
   executor_.RunFor(8'000 * kMs);
-  for (int queued = 0; queued < 80; ++queued) lane.CheckSilence(peer.node);
+  for (int queued = 0; queued < 80; ++queued) lane.CheckSilence(peer.node, clock_.MonotonicNs());
+  EXPECT_EQ(state, absl::OkStatus());
+  // A shard that is behind draws no conclusion.
+  for (int heartbeat = 0; heartbeat < 30; ++heartbeat) {
+    executor_.RunFor(100 * kMs);
+    lane.CheckSilence(peer.node, clock_.MonotonicNs() - 200 * kMs);
+  }
   EXPECT_EQ(state, absl::OkStatus());
   for (int heartbeat = 0; heartbeat < 30; ++heartbeat) {
     executor_.RunFor(100 * kMs);
-    lane.CheckSilence(peer.node);
+    lane.CheckSilence(peer.node, clock_.MonotonicNs());
   }
   EXPECT_TRUE(absl::IsUnavailable(state)) << state;
   lane.Stop();
