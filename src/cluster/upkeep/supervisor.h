@@ -119,6 +119,7 @@ class Supervisor {
   // Adds what the peers report to the node's own observation, and publishes both.
   void PublishAnswering(const Metadata& metadata, AnsweringNodes::Observation seen, int64_t now_ms);
   void AnnounceContacts(const Metadata& metadata, int64_t now_ms);
+  void TakeContacts(NodeId from, ContactReport report);
   // The nodes that answer, directly or through a peer.
   std::set<NodeId> Recipients() const;
   void KeepPartitions(const std::shared_ptr<const MetadataView>& view, int64_t now_ms);
@@ -159,7 +160,8 @@ class Supervisor {
   env::Executor::TimerId timer_ = 0;
   std::shared_ptr<const Reachability> reachability_ = std::make_shared<Reachability>();
   LedGroups groups_;
-  bool in_round_ = false;
+  std::optional<int64_t> round_began_ms_;  // absent between rounds
+  int64_t next_round_ms_ = 0;
   // Those of the last round.
   std::optional<GroupKeeper> keeper_;
   std::shared_ptr<const MetadataView> kept_view_;

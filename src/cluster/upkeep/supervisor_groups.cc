@@ -1,6 +1,8 @@
 // Supervisor: its rounds over the partitions that this node leads, and their reports.
 #include <algorithm>
 #include <iterator>
+#include <map>
+#include <set>
 #include <utility>
 
 #include "base/gather.h"
@@ -20,6 +22,14 @@ namespace {
 constexpr int64_t kReportEveryMs = 1'000;
 // A node that reaches a controller has caught up by then, so an ordinary start is not announced.
 constexpr int64_t kUsualCatchUpMs = 3'000;
+// On a node that lacks CPU, the rounds take at most a quarter of the time. The longest pause keeps
+// the reports fresh.
+constexpr int64_t kPausePerRoundTime = 3;
+constexpr int64_t kMaxRoundPauseMs = 2'000;
+// Between two tasks, the shard serves its connections.
+constexpr size_t kGroupsPerTask = 128;
+// A node that lags in more of this node's groups is busy catching up, and would lead badly.
+constexpr size_t kMaxLaggingOfPreferredLeader = 128;
 
 void MergeKept(KeptGroups& all, KeptGroups found) {
   all.views.merge(found.views);
@@ -29,11 +39,71 @@ void MergeKept(KeptGroups& all, KeptGroups found) {
   std::ranges::copy(found.not_led, std::back_inserter(all.not_led));
 }
 
+std::set<NodeId> NodesThatCatchUp(const std::vector<LagReport::Replica>& lagging) {
+  std::map<NodeId, size_t> counts;
+  std::set<NodeId> nodes;
+  for (const auto& [group, node] : lagging) {
+    if (++counts[node] > kMaxLaggingOfPreferredLeader) nodes.insert(node);
+  }
+  return nodes;
+}
+
+// One shard's part of a round.
+struct ShardRound {
+  GroupKeeper keeper;
+  std::shared_ptr<const MetadataView> view;
+  broker::ReplicaHost* host;
+  std::vector<GroupId> groups;
+  std::set<NodeId> catching_up;
+  absl::AnyInvocable<void(KeptGroups)> done;
+  std::shared_ptr<const std::atomic<bool>> stopped;  // the host may then be gone
+  size_t visited = 0;
+  KeptGroups kept = {};
+};
+
+void VisitLedGroup(ShardRound& round, GroupId group) {
+  const Metadata& metadata = round.view->metadata;
+  const auto hosted = round.host->Find(group);
+  if (hosted == nullptr || hosted->replica == nullptr || !hosted->replica->is_leader() ||
+      metadata.FindPartition(group) == nullptr) {
+    return round.kept.not_led.push_back(group);
+  }
+
+  const Topic& topic = *metadata.FindTopic(TopicOf(group));
+  const NodeId preferred = metadata.FindPartition(group)->replicas.front();
+  const bool postpones_transfer = round.catching_up.contains(preferred);
+  if (!hosted->partition->awaits_gap() && !postpones_transfer) {
+    return round.keeper.KeepPartition(*hosted->replica, topic, round.kept);
+  }
+
+  GroupKeeper keeper = round.keeper;
+  // A new voter would not know of the loss, and could take over too early.
+  if (hosted->partition->awaits_gap()) keeper.informed = false;
+  if (postpones_transfer) {
+    keeper.knows_preferred_leaders = false;
+    round.kept.awake.push_back(group);
+  }
+  keeper.KeepPartition(*hosted->replica, topic, round.kept);
+}
+
+void PostRound(env::Executor& loop, ShardRound posted) {
+  loop.Post([&loop, round = std::move(posted)]() mutable {
+    if (*round.stopped) return round.done({});
+    const size_t end = std::min(round.visited + kGroupsPerTask, round.groups.size());
+    while (round.visited < end) VisitLedGroup(round, round.groups[round.visited++]);
+    if (round.visited == round.groups.size()) return round.done(std::move(round.kept));
+    round.host->heartbeats(round.groups.front())->NoteProgress();
+    PostRound(loop, std::move(round));
+  });
+}
+
 }  // namespace
 
 void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view, int64_t now_ms) {
   // More rounds would only add to the work of a shard that is behind.
-  if (std::exchange(in_round_, true)) return;
+  const bool has_to_look = IsController() && !looked_;
+  if (round_began_ms_ || (now_ms < next_round_ms_ && !has_to_look)) return;
+  round_began_ms_ = now_ms;
   GroupKeeper keeper = Keeper(now_ms);
   // Until the node is informed, its metadata may be old and ask for members that were removed.
   const auto controller = dependencies_.controller->shared_replica();
@@ -64,33 +134,27 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
   env::ByExecutor<GroupId> due;
   for (const broker::ShardExecutors& shard : host->shards()) due[shard.loop].clear();
   for (const GroupId group : groups_.TakeDue()) due[host->executors(group).loop].push_back(group);
+  std::set<NodeId> catching_up = NodesThatCatchUp(groups_.Lagging());
+  // A node that is away gets no leadership in any case, and its groups may sleep.
+  std::erase_if(catching_up,
+                [this](NodeId node) { return !reachability_->since_ms.contains(node); });
   const base::Gather<KeptGroups> round([this](KeptGroups kept) { EndRound(std::move(kept)); });
   for (auto& [loop, groups] : due) {
-    loop->Post([keeper, view, host, visited = std::move(groups),
-                done = scope_.Bind(round.Part(&MergeKept))]() mutable {
-      KeptGroups kept;
-      for (const GroupId group : visited) {
-        const auto hosted = host->Find(group);
-        if (hosted == nullptr || hosted->replica == nullptr || !hosted->replica->is_leader() ||
-            view->metadata.FindPartition(group) == nullptr) {
-          kept.not_led.push_back(group);
-        } else if (hosted->partition->awaits_gap()) {
-          // A new voter would not know of the loss, and could take over too early.
-          GroupKeeper observer = keeper;
-          observer.informed = false;
-          observer.KeepPartition(*hosted->replica, *view->metadata.FindTopic(TopicOf(group)), kept);
-        } else {
-          keeper.KeepPartition(*hosted->replica, *view->metadata.FindTopic(TopicOf(group)), kept);
-        }
-      }
-      done(std::move(kept));
-    });
+    PostRound(*loop, {.keeper = keeper,
+                      .view = view,
+                      .host = host,
+                      .groups = std::move(groups),
+                      .catching_up = catching_up,
+                      .done = scope_.Bind(round.Part(&MergeKept)),
+                      .stopped = scope_.stop_flag()});
   }
 }
 
 void Supervisor::EndRound(KeptGroups kept) {
   if (scope_.stopped()) return;
-  in_round_ = false;
+  const int64_t pause_ms = kPausePerRoundTime * (NowMs() - *round_began_ms_);
+  next_round_ms_ = pause_ms > kTickMs ? NowMs() + std::min(pause_ms, kMaxRoundPauseMs) : 0;
+  round_began_ms_.reset();
   const bool has_visited = !kept.views.empty();
   shrink_checks_.Update(kept, kept_view_->metadata);
   AnnounceLags(groups_.Update(kept));

@@ -32,21 +32,24 @@
 #include "consensus/peer/outbox_source.h"
 #include "consensus/peer/peer_link.h"
 #include "consensus/raft/append_times.h"
+#include "consensus/raft/attempt_queue.h"
 #include "consensus/raft/election_reasons.h"
+#include "consensus/raft/follower_backlog.h"
 #include "consensus/raft/group_commit.h"
+#include "consensus/raft/quiescence.h"
 #include "consensus/raft/raft_core.h"
 #include "consensus/raft/raft_counters.h"
 #include "consensus/raft/replica.h"
 #include "consensus/raft/replica_phase.h"
 #include "consensus/raft/replica_status.h"
+#include "consensus/raft/slow_disk_watch.h"
+#include "consensus/raft/space_shortage.h"
 #include "consensus/raft/stable_store.h"
-#include "consensus/raft/sync_race.h"
 #include "consensus/raft/write_traces.h"
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/file_system.h"
 #include "env/random.h"
-#include "log/growth_credit.h"
 #include "log/log.h"
 
 namespace cairn::consensus {
@@ -80,6 +83,9 @@ class RaftReplica final : public Replica,
     ShardHeartbeats* heartbeats = nullptr;  // null: the group never quiesces
     // For the entries that a follower has received and not written. Null: there is no limit.
     base::MemoryPool* unwritten_memory = nullptr;
+    // Those of the shard, which require `heartbeats`. Null: the replica never waits for its turn.
+    AttemptQueue* elections = nullptr;
+    AttemptQueue* transfers = nullptr;
   };
   struct Options {
     GroupId group;
@@ -115,6 +121,10 @@ class RaftReplica final : public Replica,
   // As RaftCore::ChangeConfiguration and Transfer. The decision log gets the `reason`.
   absl::Status ChangeConfiguration(const Configuration& to);
   absl::Status Transfer(NodeId to, std::string_view reason = "an operator has asked for it");
+  // A Transfer that waits for a place in the shard's queue. A later call replaces one that still
+  // waits. It reports no error, so call it again while it is due. `reason` is a literal.
+  void TransferInTurn(NodeId to, std::string_view reason);
+  void CancelWaitingTransfer();
   // Appends an entry without content. Status then tells which members have synced it, until
   // EndSyncProof, or until the members or the leader change. Errors: as RaftCore::ProposeBarrier.
   absl::Status BeginSyncProof();
@@ -138,6 +148,8 @@ class RaftReplica final : public Replica,
   // If this is a leader whose Status cannot change before its next event, it returns true, and
   // calls `on_wake` once at that event. `on_wake` must not call the replica.
   bool WatchSleep(std::function<void()> on_wake);
+  // True while this leader has no timer.
+  bool sleeps() const { return quiescence_.sleeps(); }
   // Entries up to this index are committed, and final on this disk.
   Index committed_here() const { return std::min(commit_index_, persisted_); }
   // The same, with what earlier runs knew. Readers do not see those entries yet.
@@ -193,6 +205,8 @@ class RaftReplica final : public Replica,
   // ---- ShardHeartbeats::Listener ----
   void OnPeerChanged(NodeId peer) override;
   void OnPeerSilent(NodeId peer) override;
+  void OnPeerAbsent(NodeId peer) override;
+  void OnPeerBack(NodeId peer) override;
   void OnPeerExpectsHeartbeats(NodeId peer) override;
 
  private:
@@ -206,15 +220,21 @@ class RaftReplica final : public Replica,
     base::Backoff pauses_ms{10'000, 300'000};
     int64_t until_ms = 0;
   };
+  // An election or a transfer that has a place in an AttemptQueue, or waits for one.
+  struct Attempt {
+    AttemptQueue::Ticket ticket = 0;  // 0: there is none
+    bool has_begun = false;
+    int64_t since_ms = 0;  // of its beginning, or else of its wait
+  };
+  struct PlannedTransfer {
+    NodeId to;
+    Term term;
+    std::string_view reason;
+  };
   struct ProofEntry {
     Term term;
     Index index;
     int64_t appended_ms;
-  };
-  struct DelayedStore {
-    StoreEntries store;
-    int64_t due_ns;
-    bool is_backlog;
   };
 
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
@@ -235,6 +255,8 @@ class RaftReplica final : public Replica,
     if (!decisions().enabled()) return std::nullopt;
     return ElectionReasons(decisions(), options_.group, *core_, event...);
   }
+  // Debug checks of what holds between two events.
+  void CheckInvariants() const;
   // Begins a transfer in the core. With 0, the core chooses the successor.
   absl::Status BeginTransfer(NodeId to, std::string_view reason);
   void NoteStored(StoreEntries& store);
@@ -265,31 +287,55 @@ class RaftReplica final : public Replica,
   std::optional<SyncProof> CurrentProof() const;
   NodeId BestSuccessor() const;
 
+  // ---- raft_replica_attempts.cc ----
+  // False if the core's next Tick would begin an election that has no place yet.
+  bool AdmitElection();
+  void OnElectionAdmitted();
+  bool ElectionNeedsItsPlace() const;
+  void EndElection();
+  void OnTransferAdmitted();
+  void BeginPlannedTransfer();
+  bool TransferNeedsItsPlace() const;
+  void EndTransfer();
+  // Frees the places that are no longer needed. Returns when the timer is due instead of `due_ms`.
+  int64_t ReviewAttempts(int64_t due_ms);
+
   // ---- raft_replica_backlog.cc ----
   void StoreOrDelay(StoreEntries store);
-  void QueueBacklog(std::vector<log::Entry> entries, int64_t now_ns);
   // Stores what is due by then, and sets a timer for the rest.
   void StoreBacklog(int64_t due_ns);
 
   // ---- raft_replica_slow_disk.cc ----
   // May begin a transfer in the core.
   void WatchOwnDisk();
-  NodeId SuccessorInTurn(uint64_t turn) const;
+  // The voters that could take over now, and whose disks would do better than this late one.
+  std::vector<NodeId> BetterSuccessors(int64_t late_ms) const;
+  SlowDiskWatch::Wait DiskWait() const;
+  // Tells the core since when its disk counts as stalled. Call it before Tick and Receive.
+  void CreditDisk();
   void FollowBeforeTermIsStored();
 
   // ---- raft_replica_quiescence.cc ----
   // The phase, the role or the members have changed, which quiesced peers must learn.
   void NoteChange();
-  void NoteReliance(NodeId peer);
   void SendWake(NodeId peer);
   void StopRelyingOn(NodeId peer);
   bool HearsNodeOf(NodeId peer) const;
   // Quiesces the follower with the same message, if nothing else is pending.
   void AnnounceCommitTo(NodeId node, PeerOutbox& outbox);
-  // True if the leader needs no timer until its next event.
+  // When the follower's node fell silent, if the follower has not answered since.
+  std::optional<int64_t> AbsentSinceMs(NodeId node, const PeerOutbox& outbox) const;
+  // As PeerOutbox::SilentMs, but the silence of the node counts even if no answer is owed.
+  int64_t SilentMs(NodeId node, const PeerOutbox& outbox) const;
+  // True if an idle leader need not send this follower heartbeats.
+  bool IsAtRest(NodeId node, const PeerOutbox& outbox) const;
+  bool HearsMajority() const;
+  // Quiesces each follower that is ready. True if the leader needs no timer until its next event.
   bool QuiesceAsLeader();
   void WakeAsLeader();
   void WakeOutbox(NodeId node);
+  // On a follower that trusts its leader, from the time at which that node was last heard.
+  void RunElectionTimer();
   void ReceiveQuiesce(NodeId from, const Quiesce& quiesce);
 
   // ---- raft_replica_timer.cc ----
@@ -302,6 +348,10 @@ class RaftReplica final : public Replica,
   void CreditNodeHeartbeats();
   // Tells the core of a leader when the nodes of a majority were last heard.
   void CreditFollowers();
+  // The shortest time between two heartbeats to a follower that is slow to answer.
+  int64_t HeartbeatPauseMs(NodeId node, const PeerOutbox& outbox) const;
+  // When an idle leader may send its next heartbeat; 0 for any other replica.
+  int64_t NextHeartbeatMs() const;
   // Lets the shard measure the delay to each peer whose answer is overdue.
   void MeasureDelays();
   // As ShardHeartbeats::DelayMs.
@@ -310,8 +360,6 @@ class RaftReplica final : public Replica,
   int64_t QuorumDelayMs() const;
 
   // ---- raft_replica_space.cc ----
-  // OK unless full disks keep this leader from committing.
-  absl::Status CheckSpace() const;
   uint64_t FreeBytesNeededFor(const std::vector<log::Entry>& entries) const;
   // Keeps work that found no space for a retry, if the group needs this replica for its majority.
   bool Hold(const LogWork& work, const absl::Status& status);
@@ -360,16 +408,13 @@ class RaftReplica final : public Replica,
   uint64_t epoch_ = 0;         // counts the cores; results for an earlier core are ignored
   env::Executor::TimerId timer_ = 0;
   int64_t timer_ms_ = INT64_MAX;  // when it fires
-  bool leads_quiesced_ = false;
-  int64_t woken_ms_ = 0;
-  NodeId quiesced_by_;  // the leader, on a quiesced follower
-  // The leader whose node heartbeats count as its own, and the time of its last message.
-  NodeId trusted_leader_;
-  int64_t leader_message_ms_ = 0;
-  std::vector<NodeId> relying_;  // the peers that need a Wake at the next change
-  std::function<void()> on_wake_;
+  Quiescence quiescence_;
   int failed_elections_ = 0;  // in a row, including the current one
   bool timer_was_late_ = false;
+  Attempt election_;
+  int elections_in_a_row_ = 0;  // with pre-votes, since a leader was last known
+  Attempt transfer_;
+  PlannedTransfer planned_transfer_;
 
   // The next offset after the core's log and the batches of the current proposal.
   Offset next_offset_;
@@ -387,32 +432,13 @@ class RaftReplica final : public Replica,
   // pending writes, with the index where each truncates
   base::LazyDeque<std::optional<Index>> taken_;
   bool resetting_ = false;
-  absl::Status held_;          // why pending_ is held; OK while the disk has space
-  int64_t held_heard_ms_ = 0;  // when the leader was last heard while it is held
-  bool retries_held_ = false;
-  bool lacks_quorum_space_ = false;  // of a leader
-  struct Stall {
-    Index commit;
-    std::optional<int64_t> since_ms;  // entries have waited, and `commit` has not moved
-  };
-  Stall stall_;
-
-  // A follower's entries that wait for the bulk budget, and those that came after them.
-  base::LazyDeque<DelayedStore> backlog_;
-  // Of the leader's last message with entries: their end if they may wait, and its commit index.
-  Index backlog_end_;
-  Index backlog_commit_;
-  log::GrowthCredit backlog_credit_;
-  bool awaits_backlog_timer_ = false;
-
-  SyncRace sync_race_;
-  int64_t slow_disk_retry_ms_ = 0;
-  // The last leader that has asked this replica to take over, and when.
-  NodeId handed_over_by_;
-  int64_t handed_over_ms_ = 0;
+  SpaceShortage space_;  // pending_ is the work that it holds
+  FollowerBacklog backlog_;
+  SlowDiskWatch slow_disk_;
 
   Index commit_index_;
-  Index noted_;  // the stable store was told that it is committed
+  Index leader_commit_;  // in the last message of a leader
+  Index noted_;          // the stable store was told that it is committed
   Index forgot_up_to_;
   Offset high_watermark_;
   bool has_published_ = false;

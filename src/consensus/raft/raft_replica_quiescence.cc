@@ -9,19 +9,13 @@
 namespace cairn::consensus {
 
 void RaftReplica::NoteChange() {
-  quiesced_by_ = trusted_leader_ = NodeId();
-  if (on_wake_) std::exchange(on_wake_, nullptr)();
-  for (const NodeId peer : std::exchange(relying_, {})) {
+  for (const NodeId peer : quiescence_.NoteChange()) {
     if (!outboxes_.contains(peer)) SendWake(peer);
   }
   for (const auto& [node, outbox] : outboxes_) {
     SendWake(node);
     if (Runs()) outbox->Wake();
   }
-}
-
-void RaftReplica::NoteReliance(NodeId peer) {
-  if (std::ranges::find(relying_, peer) == relying_.end()) relying_.push_back(peer);
 }
 
 void RaftReplica::SendWake(NodeId peer) {
@@ -47,51 +41,69 @@ void RaftReplica::AnnounceCommitTo(NodeId node, PeerOutbox& outbox) {
   outbox.AnnounceCommit();
 }
 
-// A follower on a silent node is left out once it has left the in-sync list. Its node's next
-// heartbeat wakes the group.
-bool RaftReplica::QuiesceAsLeader() {
-  const auto is_at_rest = [this](const auto& outbox) {
-    return HearsNodeOf(outbox.first) ? outbox.second->MayQuiesceAt(core_->last_index())
-                                     : outbox.second->SilentMs() >= kInSyncMs;
-  };
-  if (!options_.quiesces || dependencies_.heartbeats == nullptr || !Runs() || outboxes_.empty() ||
-      !outputs_.empty() || !core_->IsIdle() || !std::ranges::all_of(outboxes_, is_at_rest)) {
-    return false;
-  }
+std::optional<int64_t> RaftReplica::AbsentSinceMs(NodeId node, const PeerOutbox& outbox) const {
+  if (!options_.quiesces || dependencies_.heartbeats == nullptr) return std::nullopt;
+  const std::optional<int64_t> since_ms = dependencies_.heartbeats->SilentSinceMs(node);
+  return since_ms && outbox.answered_ms() < *since_ms ? since_ms : std::nullopt;
+}
+
+int64_t RaftReplica::SilentMs(NodeId node, const PeerOutbox& outbox) const {
+  const std::optional<int64_t> since_ms = AbsentSinceMs(node, outbox);
+  return std::max(outbox.SilentMs(), since_ms ? NowMs() - *since_ms : 0);
+}
+
+// A follower that answers although its node sends no heartbeats needs those of the group.
+bool RaftReplica::IsAtRest(NodeId node, const PeerOutbox& outbox) const {
+  if (HearsNodeOf(node)) return outbox.IsQuiescedAt(core_->last_index());
+  return AbsentSinceMs(node, outbox).has_value() || outbox.SilentMs() >= kInSyncMs;
+}
+
+bool RaftReplica::HearsMajority() const {
   const Configuration configuration = core_->configuration();
   const auto live = std::ranges::count_if(outboxes_, [&](const auto& outbox) {
     return configuration.IsVoter(outbox.first) && HearsNodeOf(outbox.first);
   });
-  if (outboxes_.size() + 1 != configuration.members().size() ||
-      static_cast<size_t>(live) < configuration.voter_count() / 2) {
+  return static_cast<size_t>(live) >= configuration.voter_count() / 2;
+}
+
+// A follower on a silent node is left out. That node's next heartbeat wakes the group if need be.
+bool RaftReplica::QuiesceAsLeader() {
+  if (!options_.quiesces || dependencies_.heartbeats == nullptr || !Runs() || outboxes_.empty() ||
+      !outputs_.empty() || !core_->IsIdle()) {
     return false;
   }
-  leads_quiesced_ = true;
+
+  bool all_rest = true;
   for (const auto& [node, outbox] : outboxes_) {
-    if (HearsNodeOf(node)) {
+    if (HearsNodeOf(node) && outbox->MayQuiesceAt(core_->last_index())) {
       outbox->Quiesce(Urgency::kSoon);
-      leads_quiesced_ = leads_quiesced_ && outbox->quiesced();
-    } else {
-      outbox->Park();
     }
+    all_rest = all_rest && IsAtRest(node, *outbox);
   }
-  return leads_quiesced_;
+  if (!all_rest || outboxes_.size() + 1 != core_->configuration().members().size() ||
+      !HearsMajority()) {
+    return false;
+  }
+
+  for (const auto& [node, outbox] : outboxes_) {
+    if (!HearsNodeOf(node)) outbox->Park();
+  }
+  quiescence_.Sleep();
+  return true;
 }
 
 bool RaftReplica::WatchSleep(std::function<void()> on_wake) {
-  if (!Runs() || !serves() || lacks_quorum_space_) return false;
-  if (!leads_quiesced_ && (!core_->IsIdle() || core_->configuration().members().size() > 1))
+  if (!Runs() || !serves() || space_.quorum_lacks_space()) return false;
+  if (!quiescence_.sleeps() && (!core_->IsIdle() || core_->configuration().members().size() > 1))
     return false;
-  on_wake_ = std::move(on_wake);
+  quiescence_.Watch(std::move(on_wake));
   return true;
 }
 
 void RaftReplica::WakeAsLeader() {
-  if (on_wake_) std::exchange(on_wake_, nullptr)();
-  if (!std::exchange(leads_quiesced_, false)) return;
-  woken_ms_ = NowMs();
+  if (!quiescence_.Wake(NowMs())) return;
   // The followers owed no answers, so they get a whole election timeout for the next ones.
-  core_->RestartElectionTimer(woken_ms_);
+  core_->RestartElectionTimer(quiescence_.woken_ms());
 }
 
 void RaftReplica::WakeOutbox(NodeId node) {
@@ -112,13 +124,21 @@ void RaftReplica::ReceiveQuiesce(NodeId from, const Quiesce& quiesce) {
   answer_urgency_ = accepted ? std::nullopt : std::optional(Urgency::kSoon);
   Drain();
   answer_urgency_ = Urgency::kNow;
-  quiesced_by_ = trusted_leader_ = accepted && Runs() ? from : NodeId();
-  leader_message_ms_ = NowMs();
+  quiescence_.NoteQuiesce(accepted && Runs() ? from : NodeId(), NowMs());
 }
 
 void RaftReplica::StopRelyingOn(NodeId peer) {
-  OnPeerSilent(peer);
-  if (trusted_leader_ == peer) quiesced_by_ = trusted_leader_ = NodeId();
+  if (Runs() && quiescence_.trusted_leader() == peer) {
+    RunElectionTimer();
+  } else if (Runs()) {
+    WakeOutbox(peer);
+  }
+  quiescence_.Distrust(peer);
+}
+
+void RaftReplica::RunElectionTimer() {
+  CreditNodeHeartbeats();
+  ArmTimer();
 }
 
 // ---- ShardHeartbeats::Listener ----
@@ -126,17 +146,28 @@ void RaftReplica::StopRelyingOn(NodeId peer) {
 // The heartbeat may be older than a Quiesce on another connection. A peer that
 // knows no Wake has only one connection.
 void RaftReplica::OnPeerChanged(NodeId peer) {
-  if (quiesced_by_ == peer)
+  if (quiescence_.quiesced_by() == peer)
     (void)dependencies_.peers->Send(peer, options_.group, Wake(), Urgency::kSoon);
   StopRelyingOn(peer);
 }
 
-// A follower stays quiesced, in case the heartbeats resume before its timer ends.
+// A follower stays quiesced, in case the heartbeats resume before its timer ends. A leader sleeps
+// on while it hears a majority.
 void RaftReplica::OnPeerSilent(NodeId peer) {
   if (!Runs()) return;
-  if (trusted_leader_ != peer) return WakeOutbox(peer);
-  CreditNodeHeartbeats();
-  ArmTimer();
+  if (quiescence_.trusted_leader() == peer) return RunElectionTimer();
+  if (outboxes_.contains(peer) && !HearsMajority()) WakeOutbox(peer);
+}
+
+// The follower has left the in-sync list, or has returned to it.
+void RaftReplica::OnPeerAbsent(NodeId peer) {
+  if (outboxes_.contains(peer)) quiescence_.CallWatcher();
+}
+
+void RaftReplica::OnPeerBack(NodeId peer) {
+  const auto outbox = outboxes_.find(peer);
+  if (!Runs() || outbox == outboxes_.end()) return;
+  if (!outbox->second->IsQuiescedAt(core_->last_index())) WakeOutbox(peer);
 }
 
 void RaftReplica::OnPeerExpectsHeartbeats(NodeId peer) {

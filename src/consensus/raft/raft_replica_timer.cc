@@ -8,6 +8,7 @@
 
 #include "consensus/peer/peer_outbox.h"
 #include "consensus/raft/raft_replica.h"
+#include "env/ownership.h"
 
 namespace cairn::consensus {
 namespace {
@@ -21,6 +22,9 @@ constexpr int kElectionsWithoutBackoff = 2;
 constexpr int kMaxElectionDoublings = 3;
 // An election takes two round trips, and should end before the next candidate's timeout.
 constexpr int64_t kDelaysPerTimeout = 4;
+// A follower that does not answer gets its next heartbeat after this part of its silence. So a
+// node that opens thousands of replicas is not kept busy with heartbeats for the others.
+constexpr int64_t kSilencePerPause = 4;
 
 }  // namespace
 
@@ -73,6 +77,32 @@ int64_t RaftReplica::QuorumDelayMs() const {
   return delays_ms[needed - 1];
 }
 
+int64_t RaftReplica::HeartbeatPauseMs(NodeId node, const PeerOutbox& outbox) const {
+  if (!options_.quiesces || !HearsNodeOf(node)) return 0;
+  if (outbox.SilentMs() == 0) return DelayMs(node);
+  // The message is much more likely queued than dropped, and the node has no CPU for another one.
+  if (core_->IsIdle() && dependencies_.counters->cpu_delay.IsStarved(NowMs())) {
+    return std::max(DelayMs(node), options_.timeouts.longest_ms());
+  }
+  const int64_t backoff_ms =
+      std::min(outbox.SilentSinceWakeMs() / kSilencePerPause, 2 * options_.timeouts.election_ms);
+  return std::max(DelayMs(node), backoff_ms);
+}
+
+// Thousands of timers that only wait for a slow node would starve this one.
+int64_t RaftReplica::NextHeartbeatMs() const {
+  if (!Runs() || core_->state() != RaftState::kLeader || !core_->IsIdle()) return 0;
+  std::optional<int64_t> next_ms;
+  for (const auto& [node, outbox] : outboxes_) {
+    if (IsAtRest(node, *outbox)) continue;
+    const int64_t pause_ms = HeartbeatPauseMs(node, *outbox);
+    if (outbox->SilentMs() == 0 || pause_ms <= options_.timeouts.heartbeat_ms) return 0;
+    const int64_t due_ms = outbox->sent_ms() + std::min(pause_ms, options_.timeouts.longest_ms());
+    next_ms = std::min(next_ms.value_or(due_ms), due_ms);
+  }
+  return next_ms.value_or(0);
+}
+
 void RaftReplica::MeasureDelays() {
   if (!options_.quiesces || dependencies_.heartbeats == nullptr) return;
   for (const auto& [node, outbox] : outboxes_) {
@@ -87,14 +117,17 @@ void RaftReplica::MeasureDelays() {
 
 // The group's own messages may wait behind data, but not forever.
 void RaftReplica::CreditNodeHeartbeats() {
-  if (trusted_leader_.value() == 0) return;
-  const int64_t heard_ms = dependencies_.heartbeats->HeardMs(trusted_leader_);
-  const int64_t limit_ms = leader_message_ms_ + options_.timeouts.longest_ms();
-  core_->RestartElectionTimer(quiesced_by_ == trusted_leader_ ? heard_ms
-                                                              : std::min(heard_ms, limit_ms));
+  const NodeId trusted = quiescence_.trusted_leader();
+  if (trusted.value() == 0) return;
+  core_->RestartElectionTimer(quiescence_.LeaderHeardMs(dependencies_.heartbeats->HeardMs(trusted),
+                                                        options_.timeouts.longest_ms()));
 }
 
 void RaftReplica::CreditFollowers() {
+  for (const auto& [node, outbox] : outboxes_) {
+    if (outbox->quiesced() && HearsNodeOf(node)) core_->NoteContact(node, NowMs());
+  }
+
   const auto is_late = [this](const auto& outbox) {
     return std::max(outbox.second->SilentMs(), DelayMs(outbox.first)) >
            options_.timeouts.heartbeat_ms;
@@ -127,11 +160,14 @@ void RaftReplica::CreditFollowers() {
 }
 
 void RaftReplica::ArmTimer() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
   WakeAsLeader();
   const int64_t timeout_ms = ElectionTimeoutMs();
   core_->SetElectionTimeout(timeout_ms);
   // The core of a woken leader takes its heartbeats for overdue.
-  const int64_t due = RoundUpDeadline(std::max(core_->deadline_ms(), woken_ms_ + 1));
+  const int64_t wanted_ms =
+      std::max({core_->deadline_ms(), quiescence_.woken_ms() + 1, NextHeartbeatMs()});
+  const int64_t due = RoundUpDeadline(ReviewAttempts(wanted_ms));
   if (timer_ != 0 && timer_ms_ <= due) return;  // it fires early and is set again
   dependencies_.loop->Cancel(timer_);
   timer_ms_ = due;
@@ -151,7 +187,11 @@ void RaftReplica::OnTimer() {
   const int64_t late_ms = NowMs() - std::exchange(timer_ms_, INT64_MAX);
   timer_was_late_ = !timer_was_late_ && late_ms > options_.timeouts.heartbeat_ms;
   if (!Runs() && phase_ != ReplicaPhase::kStepsAside) return;
-  if (HearsNodeOf(quiesced_by_) || QuiesceAsLeader()) return;
+  if (HearsNodeOf(quiescence_.quiesced_by()) || QuiesceAsLeader()) {
+    EndElection();
+    if (transfer_.has_begun) EndTransfer();
+    return;
+  }
   CreditNodeHeartbeats();
   CreditFollowers();
   const int64_t timeout_ms = ElectionTimeoutMs();
@@ -162,9 +202,9 @@ void RaftReplica::OnTimer() {
   // No peer can answer a vote that is not stored yet.
   if (stable_write_ && core_->state() == RaftState::kCandidate)
     core_->RestartElectionTimer(NowMs());
-  core_->OnDiskProgress(dependencies_.group_commit->progress_ms(*log_));
+  CreditDisk();
   const auto reasons = ReasonsFor(ElectionReasons::Event::kTimer);
-  core_->Tick(NowMs());
+  if (AdmitElection()) core_->Tick(NowMs());
   Drain(reasons);
   MeasureDelays();
 }

@@ -71,6 +71,43 @@ TEST_F(SlowDiskTest, LeadersStayWhenAllDisksAreSlow) {
   EXPECT_EQ(Elections(), elections);
 }
 
+TEST_F(SlowDiskTest, ReplicasStayOpenAndAcknowledgeWhenAllSyncsTakeSeconds) {
+  produce_every_ms_ = 50;
+  const uint64_t elections = Elections();
+  for (const int64_t sync_ms : {2'500, 6'000}) {
+    for (size_t at = 0; at < cluster_.size(); ++at) {
+      cluster_.machine(at).SetDiskLatency(300 * kMs);
+      cluster_.machine(at).SetDiskStalls({.one_in = 1, .duration_ns = sync_ms * kMs});
+    }
+    for (int second = 0; second < 70; ++second) {
+      world_.fabric.RunFor(kSecond);
+      for (size_t at = 0; at < cluster_.size(); ++at) {
+        for (const auto& replica : cluster_.machine(at).Replicas()) ASSERT_FALSE(replica->closed());
+      }
+    }
+    // Here every task of a disk's threads takes that long, also those of checkpoints.
+    EXPECT_LT(Measure(20 * kSecond).longest_ms, 20 * sync_ms);
+  }
+  EXPECT_EQ(Elections(), elections);
+}
+
+// The node runs for a tenth of each period of its quota, and its disk's threads in every fourth.
+TEST_F(SlowDiskTest, ANodeThatLacksCpuIsNotTakenForOneWithASlowDisk) {
+  Machine& starved = cluster_.machine(1);
+  // Every other heartbeat interval begins with a pause.
+  world_.fabric.RunFor((599 - NowMs() % 300) * kMs);
+  for (int period = 0; period < 400; ++period) {
+    starved.Pause();
+    starved.SetHangs(period % 4 != 0);
+    world_.fabric.RunFor(90 * kMs);
+    starved.Resume();
+    world_.fabric.RunFor(10 * kMs);
+  }
+  starved.SetHangs(false);
+  EXPECT_EQ(CountersOf(1).slow_disk_handovers.value(), 0u);
+  EXPECT_FALSE(Says(0, "slow"));
+}
+
 TEST_F(SlowDiskTest, ALeaderWhoseDiskTheMajorityNeedsStays) {
   cluster_.machine(2).Crash(/*silent=*/false);
   world_.fabric.RunFor(3 * kSecond);
