@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/leader_racks.h"
 #include "cluster/node/health_check.h"
 #include "sim/clients/kafka_connection.h"
 #include "sim/scenarios/disks/live_load_testing.h"
@@ -32,8 +33,13 @@ class CalmTest : public LiveLoadTest, public testing::WithParamInterface<uint64_
   CalmTest() : LiveLoadTest(GetParam()), dice_(GetParam()) { looks_ = false; }
 
   void SetUp() override {
+    for (size_t at = 0; at < cluster_.size(); ++at) {
+      cluster_.machine(at).SetRack("rack-" + std::to_string(at));
+    }
     ASSERT_NO_FATAL_FAILURE(LiveLoadTest::SetUp());
-    ASSERT_NO_FATAL_FAILURE(Create("idle", kIdlePartitions));
+    broker::TopicSettingsChange in_two_racks;
+    in_two_racks.kept[std::string(broker::kLeaderRacksConfig)] = "rack-0, rack-1";
+    ASSERT_NO_FATAL_FAILURE(Create("idle", kIdlePartitions, in_two_racks));
     ASSERT_NO_FATAL_FAILURE(StartProducers());
     for (size_t at = 0; at < cluster_.size(); ++at) {
       cluster_.machine(at).SetDiskLatency(3 * kMs);
@@ -90,6 +96,18 @@ class CalmTest : public LiveLoadTest, public testing::WithParamInterface<uint64_
     return elections;
   }
 
+  std::vector<int> IdleLeadersByMachine() {
+    const cluster::Topic idle = Find("idle");
+    std::vector<int> leaders(cluster_.size());
+    for (size_t at = 0; at < cluster_.size(); ++at) {
+      for (size_t i = 0; i < idle.partitions.size() && cluster_.machine(at).up(); ++i) {
+        const auto hosted = cluster_.machine(at).node().host().Find(idle.group(i));
+        if (hosted != nullptr && hosted->replica != nullptr && hosted->serves()) ++leaders[at];
+      }
+    }
+    return leaders;
+  }
+
   void CheckNodesAndConnections() {
     for (size_t at = 0; at < cluster_.size(); ++at) {
       for (const auto& replica : cluster_.machine(at).Replicas()) ASSERT_FALSE(replica->closed());
@@ -137,6 +155,7 @@ TEST_P(CalmTest, NoiseOnAllNodesCausesNoElectionAlarmOrThrottling) {
   }
 
   EXPECT_EQ(Elections(), elections);
+  EXPECT_EQ(IdleLeadersByMachine(), std::vector({kIdlePartitions / 2, kIdlePartitions / 2, 0}));
   for (const uint64_t bytes : read_bytes_) EXPECT_GT(bytes / 90, kReaderBytesPerSecond / 4);
 }
 
