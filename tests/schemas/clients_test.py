@@ -294,6 +294,17 @@ class ClientsTest(LabCase):
             expected = ReaderWriterCompatibilityChecker().get_compatibility(parsed[new], parsed[old]).compatibility
             self.assertEqual(verdict, expected == SchemaCompatibilityType.compatible, (schemas[old], schemas[new]))
 
+    def test_a_quoted_json_key_keeps_its_spaces(self):
+        self.cairn.run("topic", "create", "spaced")
+        schema = {"schemaType": "JSON", "schema": '{"type": "object"}'}
+        ask(next(self.ports), "POST", "/subjects/spaced-key/versions", schema)
+        key = {"tenant": "acme", "id": 7}
+        lines = "".join(json.dumps({"key": form, "value": None}) + "\n" for form in (json.dumps(key), key))
+        self.cairn.run("produce", "spaced", "--jsonl", "--key-schema", "spaced-key", stdin=lines)
+        printed = self.cairn.run("consume", "spaced", "--format", "json").splitlines()
+        stored = [json.loads(line)["key"][5:] for line in printed]
+        self.assertEqual(stored, ['{"tenant": "acme", "id": 7}', '{"tenant":"acme","id":7}'])
+
     def test_validation_covers_all_protocols_and_transactions(self):
         self.cairn.run("topic", "create", "checked", *VALIDATED)
         good, foreign = (

@@ -117,6 +117,7 @@ absl::Status TakePart(const nlohmann::json& object, std::string_view line, const
         "both \"", name, "\" and \"", name, "_json\" have JSON to encode; remove one of them"));
   }
   data = JsonToEncode(object, line, name);
+  decoded.is_quoted = object[name].is_string();
   return absl::OkStatus();
 }
 

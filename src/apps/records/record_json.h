@@ -34,6 +34,8 @@ struct DecodedFields {
   std::string message;
   std::string branches;
   bool is_incomplete = false;
+  // The JSON to encode came inside a string, so its spaces are not those of the line.
+  bool is_quoted = false;
 };
 struct DecodedParts {
   DecodedFields key;

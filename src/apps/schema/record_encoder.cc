@@ -227,6 +227,12 @@ absl::StatusOr<std::optional<std::string>> RecordEncoder::EncodeKey(
   }
 
   absl::StatusOr<std::string> bytes = EncodePlainJson("key", key_, *record.key, given);
+  // A JSON Schema stores the text, in which other serializers leave spaces.
+  if (bytes.ok() && given.is_quoted && key_.type == schemas::SchemaType::kJson) {
+    const size_t tag_bytes = bytes->size() - decoding::MinifyJson(*record.key).size();
+    return base::StrCat(bytes->substr(0, tag_bytes), *record.key);
+  }
+
   // A key that is a string usually comes without quotes.
   std::string quoted;
   if (bytes.ok() || record.key->starts_with('"') || !base::AppendJsonText(*record.key, quoted))
