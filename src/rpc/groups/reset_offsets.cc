@@ -29,13 +29,13 @@ absl::Status InUse(ErrorCode error, const std::string& group) {
 }
 
 int64_t TargetOf(const ResetOffsetsRequest& request, const FoundOffset& found) {
-  constexpr uint64_t kMax = std::numeric_limits<int64_t>::max();
   switch (request.to_case()) {
     case ResetOffsetsRequest::kEarliest:
       return found.log_start;
     case ResetOffsetsRequest::kOffset:
-      return std::clamp(static_cast<int64_t>(std::min(request.offset(), kMax)), found.log_start,
-                        found.end);
+      // As for `latest`, so that the records of an open transaction are not skipped.
+      if (std::cmp_greater(request.offset(), found.end)) return found.offset;
+      return std::max(static_cast<int64_t>(request.offset()), found.log_start);
     default:
       return found.offset;  // by time or count; the end for `latest`
   }
