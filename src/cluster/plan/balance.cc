@@ -172,6 +172,7 @@ class Balancer {
     const BalanceModel::Partition& info = model_.partitions[partition];
     return !info.fixed && !info.pinned && !model_.nodes[to].slow && !model_.Holds(to, partition) &&
            model_.InRackOf(to, partition, from) <= model_.InRackOf(from, partition, from) &&
+           !model_.LeavesLeaderRacks(partition, from, to) &&
            Fits(to, partition, MoveReason::kTopic);
   }
 

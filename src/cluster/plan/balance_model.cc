@@ -5,6 +5,7 @@
 #include <string>
 
 #include "cluster/plan/node_fitness.h"
+#include "cluster/plan/placement.h"
 
 namespace cairn::cluster {
 namespace {
@@ -38,6 +39,7 @@ BalanceModel::BalanceModel(const Metadata& metadata, const Observed& observed) {
   for (const auto& [number, topic] : metadata.topics) {
     const auto factor = static_cast<size_t>(metadata.ReplicationFactor(topic));
     topic_starts.push_back(partitions.size());
+    leader_nodes.push_back(PreferredLeadersOf(metadata, topic));
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const std::vector<NodeId>& replicas = topic.partitions[i].replicas;
       const uint64_t* const bytes = SeekGroup(observed.log_bytes, next_size, topic.group(i));
@@ -59,6 +61,7 @@ BalanceModel::BalanceModel(const Metadata& metadata, const Observed& observed) {
       }
       partition.fixed =
           bytes == nullptr || replicas.size() != factor || partition.nodes.size() != factor;
+      partition.preferred = leader_nodes.back().get();
       partition.pinned = topic.partitions[i].pinned_ms != 0;
     }
   }
@@ -75,6 +78,14 @@ std::span<const size_t> BalanceModel::PartitionsOn(size_t node, size_t topic) co
 bool BalanceModel::Holds(size_t node, size_t partition) const {
   const auto& holders = partitions[partition].nodes;
   return std::find(holders.begin(), holders.end(), node) != holders.end();
+}
+
+bool BalanceModel::LeavesLeaderRacks(size_t partition, size_t from, size_t to) const {
+  const Partition& info = partitions[partition];
+  if (info.preferred == nullptr) return false;
+  const auto is_preferred = [&](size_t node) { return info.preferred->contains(nodes[node].id); };
+  return is_preferred(from) && !is_preferred(to) &&
+         std::ranges::count_if(info.nodes, is_preferred) == 1;
 }
 
 size_t BalanceModel::InRackOf(size_t node, size_t partition, size_t except) const {

@@ -5,7 +5,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -35,6 +37,7 @@ struct BalanceModel {
     bool fixed = false;
     bool pinned = false;
     absl::InlinedVector<size_t, kMaxReplicationFactor> nodes = {};
+    const std::set<NodeId>* preferred = nullptr;  // as in LedPartition; one of `leader_nodes`
   };
 
   BalanceModel(const Metadata& metadata, const Observed& observed);
@@ -45,11 +48,14 @@ struct BalanceModel {
   bool Holds(size_t node, size_t partition) const;
   // How many replicas of the partition are in the rack of `node`, without that on `except`.
   size_t InRackOf(size_t node, size_t partition, size_t except) const;
+  // Whether the move takes the partition's last replica out of its topic's leader racks.
+  bool LeavesLeaderRacks(size_t partition, size_t from, size_t to) const;
   uint64_t WeightOf(size_t partition) const { return partitions[partition].weight; }
   void Move(size_t partition, size_t from, size_t to);
 
   std::vector<Node> nodes;
   std::vector<Partition> partitions;
+  std::vector<std::shared_ptr<const std::set<NodeId>>> leader_nodes;  // of each topic
   std::vector<size_t> topic_starts;  // the first partition of each topic, and the end
 };
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/leader_racks.h"
 #include "cluster/plan/balance_report.h"
 #include "cluster/plan/toy_cluster_testing.h"
 #include "env/sim/sim_random.h"
@@ -158,6 +159,41 @@ TEST(BalanceTest, EachTopicsLeadersSpread) {
   cluster.Add();
   ASSERT_TRUE(cluster.Settle());
   for (const char* topic : {"a", "b", "c"}) EXPECT_EQ(CountOf(cluster, topic, true), Counts(3, 2));
+}
+
+void PreferRacks(ToyCluster& cluster, const std::string& topic, const std::string& racks) {
+  AlterTopic change{.name = topic};
+  change.settings.kept[std::string(broker::kLeaderRacksConfig)] = racks;
+  Do(cluster.metadata(), change);
+}
+
+TEST(BalanceTest, LeadersStayInTheirRacksWhileANodeIsDown) {
+  ToyCluster cluster = Balancing({"a", "b", "c"});
+  cluster.CreateTopicHere("t", 12);
+  PreferRacks(cluster, "t", "a,c");
+  ASSERT_TRUE(cluster.Settle());
+  EXPECT_EQ(CountOf(cluster, "t", true), Counts({6, 0, 6}));
+
+  cluster.Kill(NodeId(3));
+  cluster.Run(20);
+  for (const auto& [group, view] : cluster.View().groups) {
+    if (group != kControllerGroup) {
+      EXPECT_EQ(view.leader, NodeId(1));
+    }
+  }
+  cluster.Revive(NodeId(3));
+  ASSERT_TRUE(cluster.Settle());
+  EXPECT_EQ(CountOf(cluster, "t", true), Counts({6, 0, 6}));
+}
+
+TEST(BalanceTest, SpreadingTakesNoLastReplicaOutOfTheLeaderRacks) {
+  ToyCluster cluster = Balancing({"a"});
+  cluster.CreateTopicHere("t", 12, 1);
+  PreferRacks(cluster, "t", "a");
+  cluster.Add("b");
+  cluster.Add("a");
+  ASSERT_TRUE(cluster.Settle());
+  EXPECT_EQ(CountOf(cluster, "t"), Counts({6, 0, 6}));
 }
 
 TEST(BalanceTest, AnOperatorsMovePinsOnlyItsPartitionUntilItIsUnpinned) {

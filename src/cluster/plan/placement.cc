@@ -108,17 +108,6 @@ absl::StatusOr<std::vector<std::vector<NodeId>>> Place(const Metadata& metadata,
   return placed;
 }
 
-std::shared_ptr<const std::set<NodeId>> PreferredLeadersOf(const Metadata& metadata,
-                                                           const Topic& topic) {
-  const std::vector<std::string_view> racks = broker::LeaderRacksOf(topic.settings);
-  if (racks.empty()) return nullptr;
-  std::set<NodeId> nodes;
-  for (const auto& [id, node] : metadata.nodes) {
-    if (std::ranges::count(racks, node.description.rack) > 0) nodes.insert(id);
-  }
-  return std::make_shared<const std::set<NodeId>>(std::move(nodes));
-}
-
 }  // namespace
 
 absl::StatusOr<std::vector<std::vector<NodeId>>> PlaceTopic(const Metadata& metadata,
@@ -134,6 +123,17 @@ absl::StatusOr<std::vector<std::vector<NodeId>>> PlaceMore(const Metadata& metad
                                                            const Observed& observed) {
   return Place(metadata, candidates, topic.number, static_cast<int32_t>(topic.partitions.size()),
                partitions, topic.replication_factor, observed);
+}
+
+std::shared_ptr<const std::set<NodeId>> PreferredLeadersOf(const Metadata& metadata,
+                                                           const Topic& topic) {
+  const std::vector<std::string_view> racks = broker::LeaderRacksOf(topic.settings);
+  if (racks.empty()) return nullptr;
+  std::set<NodeId> nodes;
+  for (const auto& [id, node] : metadata.nodes) {
+    if (std::ranges::count(racks, node.description.rack) > 0) nodes.insert(id);
+  }
+  return std::make_shared<const std::set<NodeId>>(std::move(nodes));
 }
 
 std::vector<LedPartition> LedPartitionsOf(const Metadata& metadata) {

@@ -68,6 +68,10 @@ absl::StatusOr<std::vector<std::vector<NodeId>>> PlaceMore(const Metadata& metad
                                                            const Topic& topic, int32_t partitions,
                                                            const Observed& observed = {});
 
+// The nodes in the topic's leader racks. Null: it names none.
+std::shared_ptr<const std::set<NodeId>> PreferredLeadersOf(const Metadata& metadata,
+                                                           const Topic& topic);
+
 // All partitions, ordered by group. The pinned ones are fixed.
 std::vector<LedPartition> LedPartitionsOf(const Metadata& metadata);
 

@@ -89,6 +89,7 @@ ReconcilePlan Reconcile(const Metadata& metadata, const Observed& observed, int6
   if (options.balances) BalanceReplicas(round, changes);
   const std::set<NodeId> may_lead = FitToLead(metadata, observed, round.usable);
   RelieveLeaders(round, may_lead);
+  if (!metadata.settings.balance_paused) KeepLeadersInRacks(round, may_lead);
   const bool spreads = !metadata.settings.balance_paused && !IsHeld(round);
   if (spreads && round.plan.commands.empty() && changes.moving == 0) {
     SpreadLeaders(round, may_lead, changes.settled);

@@ -52,6 +52,34 @@ void RelieveLeaders(ReconcileRound& round, const std::set<NodeId>& may_lead) {
   }
 }
 
+void KeepLeadersInRacks(ReconcileRound& round, const std::set<NodeId>& may_lead) {
+  size_t moved = 0;
+  for (const auto& [number, topic] : round.metadata.topics) {
+    const auto preferred = PreferredLeadersOf(round.metadata, topic);
+    for (size_t i = 0; preferred != nullptr && i < topic.partitions.size(); ++i) {
+      const PartitionInfo& partition = topic.partitions[i];
+      const GroupId group = topic.group(i);
+      const GroupView* const view = round.ViewOf(group);
+      if (view == nullptr || round.changed.contains(group) || partition.pinned_ms != 0) continue;
+      if (round.IsReachable(partition.replicas.front()) || preferred->contains(view->leader))
+        continue;
+
+      const auto successor = std::ranges::find_if(partition.replicas, [&](NodeId node) {
+        return preferred->contains(node) && may_lead.contains(node) &&
+               view->configuration.IsVoter(node) && view->KeepsUp(node);
+      });
+      if (successor == partition.replicas.end()) continue;
+
+      round.plan.leaders.push_back(
+          {group, *successor, "the leader is outside the topic's leader racks"});
+      std::vector<NodeId> replicas = partition.replicas;
+      MakeFirst(replicas, *successor);
+      round.Set(group, std::move(replicas));
+      if (++moved == kMaxMoves) return;
+    }
+  }
+}
+
 void SpreadLeaders(ReconcileRound& round, const std::set<NodeId>& may_lead,
                    const std::set<GroupId>& settled) {
   std::vector<LedPartition> partitions = LedPartitionsOf(round.metadata);

@@ -70,6 +70,8 @@ ReplicaChanges ReconcileReplicas(ReconcileRound& round);
 
 // Puts nodes that should not lead last among the replicas of the partitions that they lead.
 void RelieveLeaders(ReconcileRound& round, const std::set<NodeId>& may_lead);
+// While a preferred leader is away, replaces a stand-in that is outside its topic's leader racks.
+void KeepLeadersInRacks(ReconcileRound& round, const std::set<NodeId>& may_lead);
 // Evens out the preferred leaders of the settled partitions.
 void SpreadLeaders(ReconcileRound& round, const std::set<NodeId>& may_lead,
                    const std::set<GroupId>& settled);
