@@ -2,6 +2,7 @@
 
 #include "base/status_macros.h"
 #include "operations/catalog.h"
+#include "operations/client_use.h"
 #include "security/identity_error.h"
 
 namespace cairn::monitoring {
@@ -16,9 +17,14 @@ security::Caller CallerOfRequest(const http::Request& request) {
 absl::Status HttpGuard::CheckTarget(const http::Request& request,
                                     const operations::Operation& operation,
                                     const operations::Target& target) const {
-  if (!enforced()) return CheckIdentity(request);
-  CAIRN_RETURN_IF_ERROR(CheckPassword(request));
-  return Authorize(access_, CallerOfRequest(request), operation, target);
+  if (enforced()) {
+    CAIRN_RETURN_IF_ERROR(CheckPassword(request));
+    CAIRN_RETURN_IF_ERROR(Authorize(access_, CallerOfRequest(request), operation, target));
+  } else {
+    CAIRN_RETURN_IF_ERROR(CheckIdentity(request));
+  }
+  NoteUse(request.activity, request.subject, operation, target.name);
+  return absl::OkStatus();
 }
 
 absl::Status HttpGuard::Admit(const http::Request& request,

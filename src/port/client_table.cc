@@ -46,12 +46,14 @@ class ClientEntry {
     const base::MutexLock lock(mutex_);
     Assign(row_.client_id, client_id);
     ++Active().requests;
+    is_answer_due_ = true;
   }
 
   void CountReceived(size_t size_bytes) {
     const base::MutexLock lock(mutex_);
     Current(now_ns()).received_bytes += size_bytes;
-    zone_->received_bytes[RoleIndex(/*prefers_producer=*/true)] += size_bytes;
+    unsettled_bytes_ += size_bytes;
+    if (!row_.produces_to.empty()) SettleReceived();
   }
 
   void CountSent(size_t size_bytes) {
@@ -60,6 +62,7 @@ class ClientEntry {
     const bool is_data = size_bytes > kLargestKeepaliveBytes;
     (is_data ? Active() : Current(now_ns())).sent_bytes += size_bytes;
     zone_->sent_bytes[RoleIndex(/*prefers_producer=*/false)] += size_bytes;
+    if (is_answer_due_) SettleReceived();
   }
 
   void NotePause(int64_t pause_ns) {
@@ -118,6 +121,10 @@ class ClientEntry {
   }
 
   void Close() {
+    {
+      const base::MutexLock lock(mutex_);
+      SettleReceived();
+    }
     const base::MutexLock lock(table_.mutex_);
     table_.entries_.erase(this);
   }
@@ -168,6 +175,14 @@ class ClientEntry {
     return static_cast<size_t>(role);
   }
 
+  // A connection's first records arrive before it is known to be a producer's, so its bytes count
+  // for a zone only with the response.
+  void SettleReceived() CAIRN_REQUIRES(mutex_) {
+    zone_->received_bytes[RoleIndex(/*prefers_producer=*/true)] += unsettled_bytes_;
+    unsettled_bytes_ = 0;
+    is_answer_due_ = false;
+  }
+
   // A user who may list only its own connections must not see the names of another.
   void ChangeUser(std::string_view user) CAIRN_REQUIRES(mutex_) {
     if (row_.user == user) return;
@@ -183,6 +198,8 @@ class ClientEntry {
   base::Mutex mutex_;
   ClientRow row_ CAIRN_GUARDED_BY(mutex_);  // without the zone, times and rates
   ZoneTraffic::Zone* zone_ CAIRN_GUARDED_BY(mutex_);
+  uint64_t unsettled_bytes_ CAIRN_GUARDED_BY(mutex_) = 0;
+  bool is_answer_due_ CAIRN_GUARDED_BY(mutex_) = false;
   Counts previous_ CAIRN_GUARDED_BY(mutex_);
   Counts current_ CAIRN_GUARDED_BY(mutex_);
   int64_t interval_ns_ CAIRN_GUARDED_BY(mutex_);  // when the current interval began

@@ -83,6 +83,16 @@ TEST_F(ClientTableTest, KeepsTheRecentNamesOfTheLastUserOnly) {
   EXPECT_THAT(Only().consumes_from, testing::ElementsAre("own"));
 }
 
+TEST_F(ClientTableTest, TheFirstRecordsOfAConnectionCountAsAProducers) {
+  const ClientActivity client = Connect("10.0.0.1:1");
+  client.CountReceived(1'000);
+  client.CountRequest();
+  client.NoteUse("", ClientUse::kProduces, "orders");
+  client.CountSent(50);
+  const auto& received = table_.zones().All().at(0)->received_bytes;
+  EXPECT_EQ(received[static_cast<size_t>(ClientRole::kProducer)], 1'000u);
+}
+
 TEST(RackNetworksTest, RejectsATextWithoutARackOrANetwork) {
   for (const std::string text : {"10.0.0.0/8", "=10.0.0.0/8", "a=", "a=10.0.0.0/33", "a=example"}) {
     EXPECT_TRUE(absl::IsInvalidArgument(ParseRackNetworks({&text, 1}).status())) << text;

@@ -134,6 +134,7 @@ broker::RecordWait ClientReadGate::AwaitAdmission(absl::AnyInvocable<void(absl::
 std::shared_ptr<void> ClientReadGate::Settle(size_t sent_bytes, size_t held_bytes) {
   const auto charge =
       dependencies_.quotas.ChargeRead(client(), sent_bytes, cluster::ClientQuotas::InDebt::kCharge);
+  activity_.NotePause(charge.pause_ns);
   if (charge.pause_ns > 0) paused_until_ns_ = dependencies_.clock.MonotonicNs() + charge.pause_ns;
   has_waited_ = has_missed_turn_ = false;
   if (held_bytes == 0) {

@@ -97,6 +97,12 @@ def a_user_sees_only_its_own_connections_and_its_throttling(lab):
 
     wait_until(lambda: any(one["throttled_share"] > 0 for one in listed(cairn, "--of-user", "alice")), "a pause")
     await_one(cairn, "--of-user", "admin", "--topic", "orders")
+    cairn.run("quota", "set", "--user", "alice", "--consume-rate", "1kB")
+    lab.start(
+        "reader",
+        [lab.cairn, "consume", "orders", "-f", "--addr", cairn.address, "--user", "alice", "--password-file", secret],
+    )
+    wait_until(lambda: any(one["throttled_share"] > 0 for one in listed(cairn, "--protocol", "grpc")), "a paused read")
     cairn.login = ("--user", "alice", "--password-file", secret)
     own = cairn.json("client", "list")
     assert own["only_own"], own

@@ -14,6 +14,7 @@
 #include "apps/number_flag.h"
 #include "apps/program.h"
 #include "apps/report.h"
+#include "base/error_info.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -157,7 +158,9 @@ absl::Status ListClients(const ClientListFlags& flags) {
               << " more connections match. Raise --limit, or add a filter.\n";
   }
   if (response.silent_nodes().empty()) return absl::OkStatus();
-  return absl::UnavailableError("the list is incomplete: " + SilentNodesText(response));
+  return base::MakeError(absl::StatusCode::kUnavailable,
+                         "the list is incomplete: " + SilentNodesText(response),
+                         base::reason::kNodeUnreachable);
 }
 
 }  // namespace

@@ -27,7 +27,7 @@ function usesOf({ producesTo, consumesFrom, groups, hasMoreNames }) {
 
 /** @param {Record<string, any>} client */
 const softwareOf = ({ software, softwareVersion, protocol }) =>
-  software === "" ? protocol : `${software} ${softwareVersion}`.trim();
+  software === "" ? protocol : [software, softwareVersion].filter(Boolean).join("/");
 
 /** @type {Column[]} */
 const kIdentity = [
