@@ -12,6 +12,8 @@ constexpr int64_t kStallReportFreshMs = 10'000;
 constexpr double kBurdenHalfLifeMs = 7'000;
 // An incident of some minutes ago must not keep a leader on a hung disk for longer.
 constexpr int64_t kMaxOldToleranceMs = 1'500;
+// A longer stall is an incident of one disk, and says nothing about the others.
+constexpr int64_t kMaxJitterMs = 1'000;
 // Nobody waits for longer, and sums of reported times cannot overflow.
 constexpr int64_t kMaxStallMs = 60'000;
 
@@ -74,14 +76,27 @@ bool DiskComparison::IsWorseThan(const DiskStalls& peer, int64_t late_ms, int64_
   return BurdenMs(now_ms) > 2 * (peer.burden_ms + std::max(peer.longest_ms, peer.recent_ms));
 }
 
+// If half of the peers have the same jitter, the others have probably just been lucky so far.
+bool DiskComparison::IsUsual(int64_t late_ms, int64_t now_ms) const {
+  size_t alike = 0;
+  for (const auto& [peer, report] : peers_) {
+    const bool has_jitter =
+        report.stalls.longest_ms > 0 && report.stalls.longest_ms <= kMaxJitterMs;
+    if (has_jitter && !IsWorseThan(report.stalls, late_ms, now_ms)) ++alike;
+  }
+  return alike > 0 && 2 * alike >= peers_.size();
+}
+
 bool DiskComparison::IsBetter(NodeId peer, int64_t late_ms, int64_t now_ms) const {
   const base::MutexLock lock(mutex_);
+  if (IsUsual(late_ms, now_ms)) return false;
   const auto report = peers_.find(peer);
   return report == peers_.end() || IsWorseThan(report->second.stalls, late_ms, now_ms);
 }
 
 bool DiskComparison::HasBetterPeer(int64_t now_ms) const {
   const base::MutexLock lock(mutex_);
+  if (IsUsual(streak_ms_, now_ms)) return false;
   for (const auto& [peer, report] : peers_) {
     const bool never_stalls = report.stalls == DiskStalls();
     if (never_stalls || IsWorseThan(report.stalls, streak_ms_, now_ms)) return true;

@@ -49,6 +49,7 @@ class DiskComparison {
   double BurdenMs(int64_t now_ms) const CAIRN_REQUIRES(mutex_);
   bool IsWorseThan(const DiskStalls& peer, int64_t late_ms, int64_t now_ms) const
       CAIRN_REQUIRES(mutex_);
+  bool IsUsual(int64_t late_ms, int64_t now_ms) const CAIRN_REQUIRES(mutex_);
 
   mutable base::Mutex mutex_;
   RecentPeak recent_ms_ CAIRN_GUARDED_BY(mutex_){15'000};

@@ -40,6 +40,19 @@ TEST_F(DiskComparisonTest, APeerWithTheSameStallsIsBetterOnlyThanALongerOne) {
   EXPECT_TRUE(own_.IsBetter(kOther, 800, now_ms_));
 }
 
+TEST_F(DiskComparisonTest, APeerWithoutStallsIsNotBetterIfHalfOfThePeersHaveTheSameJitter) {
+  constexpr NodeId kLucky{3};
+  Stall(other_, 1, 500, 5'000);
+  Report();
+  own_.NotePeer(kLucky, {}, now_ms_);
+  EXPECT_FALSE(own_.IsBetter(kLucky, 500, now_ms_));
+  EXPECT_TRUE(own_.IsBetter(kLucky, 800, now_ms_));
+
+  Stall(other_, 1, 5'000, 5'000);
+  Report();
+  EXPECT_TRUE(own_.IsBetter(kLucky, 500, now_ms_));
+}
+
 TEST_F(DiskComparisonTest, APeerThatStallsMuchLessOftenIsBetter) {
   Stall(other_, 1, 500, 5'000);
   Stall(own_, 10, 500, 1'000);
