@@ -177,7 +177,7 @@ void LossAcceptance::NoteLoss(const LossNotice& notice,
       core_.arranger->Rebuild(best.group, {.term = best.term + 1, .index = best.last.index});
     } else if (!core_.controller->replica().went_back()) {
       // The node starts again, so the command must have its answer first.
-      core_.scope.After(kGiveUpDelayNs, [this] { core_.rollback->GiveUpHistory(); });
+      core_.rollback->GiveUpHistory(kGiveUpDelayNs);
     }
   }
 }

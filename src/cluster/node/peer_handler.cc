@@ -76,6 +76,8 @@ bool PeerHandler::TakeHere(consensus::ReceivedMessage& received) {
       std::holds_alternative<consensus::NodeHeartbeat>(received.message))
     return false;
   core_.loop().Post([this, one = std::move(received)]() mutable {
+    // Otherwise the kept history's leader could make a voter of a node that is about to forget.
+    if (core_.rollback->is_found()) return;
     core_.controller->replica().Receive(one.from, std::move(one.message));
   });
   return true;

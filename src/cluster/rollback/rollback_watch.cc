@@ -44,6 +44,11 @@ bool RollbackWatch::went_back() const {
   return history_.went_back();
 }
 
+bool RollbackWatch::is_found() const {
+  const base::MutexLock lock(mutex_);
+  return is_found_;
+}
+
 bool RollbackWatch::TakeRollback() {
   const base::MutexLock lock(mutex_);
   return std::exchange(has_new_rollback_, false);
@@ -191,14 +196,15 @@ absl::Status RollbackWatch::ValidateOwnMark(const consensus::PeerIdentity& peer,
                    " went back in time"));
 }
 
-void RollbackWatch::GiveUpHistory() {
+void RollbackWatch::GiveUpHistory(int64_t delay_ns) {
   {
     const base::MutexLock lock(mutex_);
     if (!is_found_) history_.NoteRollback({});
     is_found_ = true;
   }
-  core_.stable->executor().Post(core_.scope.Guard(
-      [this] { StoreFinding("because an operator has kept another history of the metadata"); }));
+  core_.stable->executor().PostAfter(delay_ns, core_.scope.Guard([this] {
+    StoreFinding("because an operator has kept another history of the metadata");
+  }));
 }
 
 void RollbackWatch::StoreFinding(const std::string& cause) {

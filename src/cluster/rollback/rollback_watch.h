@@ -31,8 +31,9 @@ class RollbackWatch {
   // Marks the replicas of `groups` as gone back in time, which ends the finding for the node as a
   // whole. `done` runs on the loop.
   void EndRollback(std::vector<GroupId> groups, absl::AnyInvocable<void(absl::Status)> done);
-  // Treats the disk as gone back in time, because an operator has kept another history.
-  void GiveUpHistory();
+  // Treats the disk as gone back in time, because an operator has kept another history. The
+  // node starts again after `delay_ns`.
+  void GiveUpHistory(int64_t delay_ns);
   // Stores and announces the last checkpoint. Call it after the replicas have stopped. Blocking;
   // not from a loop.
   void Finish();
@@ -40,6 +41,8 @@ class RollbackWatch {
   // ---- any thread ----
   // True from a finding until EndRollback.
   bool went_back() const;
+  // True from a finding until the node starts again.
+  bool is_found() const;
   // Whether a peer's mark has shown a rollback of its disk since the last call. The first call
   // also counts those of all nodes before this start.
   bool TakeRollback();
