@@ -154,8 +154,8 @@ absl::Status ListClients(const ClientListFlags& flags) {
     std::cerr << "Only your own connections are listed. Others require describe on the cluster.\n";
   }
   if (response.omitted_connections() > 0) {
-    std::cerr << WithCommas(response.omitted_connections())
-              << " more connections match. Raise --limit, or add a filter.\n";
+    std::cerr << WithCommas(response.omitted_connections()) << " more connections match. "
+              << (flags.limit == 0 ? "Add a filter.\n" : "Raise --limit, or add a filter.\n");
   }
   if (response.silent_nodes().empty()) return absl::OkStatus();
   return base::MakeError(absl::StatusCode::kUnavailable,
