@@ -145,10 +145,10 @@ absl::Status EncodeLine(RecordEncoder& encoder, const ProduceSource& source, Rec
 }
 
 // One run of the command, from its input to the acknowledgements.
-class Load {
+class InputLoad {
  public:
   // `flags` outlive the load, which does not own the descriptor.
-  Load(const ProduceFlags& flags, int fd)
+  InputLoad(const ProduceFlags& flags, int fd)
       : flags_(flags), fd_(fd), source_(flags.source, fd), taken_lines_(flags.skip) {
     for (const std::string_view header : flags.headers) {
       const size_t equals = header.find('=');
@@ -347,7 +347,7 @@ int Run(ProduceFlags& flags, const Chosen& chosen) {
       return Fail(chosen, absl::ErrnoToStatus(errno, "cannot open '" + flags.file + "'"));
     }
   }
-  const absl::Status status = Load(flags, fd).Run();
+  const absl::Status status = InputLoad(flags, fd).Run();
   if (fd != STDIN_FILENO) close(fd);
   return status.ok() ? kDone : Fail(chosen, status);
 }
