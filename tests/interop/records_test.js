@@ -287,6 +287,18 @@ test("an export includes records that are too large for a page", async () => {
   await page.shot("export-incomplete");
 });
 
+test("following a topic includes the partitions that are added meanwhile", async () => {
+  await cairn("topic", "create", "growing");
+  await page.goto(`http://${node.rpc}/#topic/growing/records`);
+  await page.getByRole("button", { name: "Follow" }).click();
+  await page.getByText("Following growing").waitFor();
+  await cairn("topic", "alter", "growing", "--partitions", "2");
+  writeFileSync(scratchPath("added.txt"), "in the added partition\n");
+  await cairn("produce", "growing", "--partition", "1", "--file", scratchPath("added.txt"));
+  await page.getByText("in the added partition").waitFor();
+  await page.getByRole("button", { name: "Follow", pressed: true }).click();
+});
+
 test("a search finds and marks text that JSON has escaped", async () => {
   await cairn("topic", "create", "escaped");
   const values = ['{"name":"M\\u00fcller"}', '{"url":"https:\\/\\/example.org\\/a"}', '{"name":"Muller"}'];

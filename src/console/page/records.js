@@ -15,6 +15,7 @@ const kMostPerRequest = 500;
 const kMostSaved = 100_000; // records; the browser holds the file in memory
 const kMostNamed = 5; // records that a file lacks
 const kFollowEveryMs = 1_000;
+const kPartitionsEveryMs = 3_000;
 const kOffered = 20; // topics
 
 /**
@@ -262,6 +263,25 @@ const positionsOf = (text) =>
     .filter(Boolean)
     .map((one) => /** @type {[string, string]} */ (one.split(":")));
 
+/**
+ * Returns a function that puts the partitions into `next` that the topic has gained since its first call.
+ * @param {Search["place"]} place @param {Map<string, string>} next
+ */
+function watchPartitions({ topic, partition }, next) {
+  let known;
+  let askedMs = -Infinity;
+  return async (signal) => {
+    if ((partition ?? "") !== "" || Date.now() - askedMs < kPartitionsEveryMs) return;
+    const answer = await call("cairn.v1.Admin/DescribeTopic", { name: topic }, signal).catch(() => null);
+    if (answer === null) return; // the search reports the cause, and the next round asks again
+    const { partitionCount } = answer.topic;
+    askedMs = Date.now();
+    for (known ??= partitionCount; known < partitionCount; ++known) {
+      if (!next.has(String(known))) next.set(String(known), "0");
+    }
+  };
+}
+
 async function follow() {
   fields.order.value = "newest";
   adjustForm();
@@ -273,10 +293,12 @@ async function follow() {
   byId("find-more").hidden = true;
   signal.addEventListener("abort", () => setAttribute(button, "aria-pressed", false));
   const next = new Map(); // partition → offset
+  const addNewPartitions = watchPartitions(state.place, next);
   while (!signal.aborted) {
     let waits = true;
     try {
       const first = next.size === 0;
+      await addNewPartitions(signal);
       state.at = [...next].map((position) => position.join(":")).join(",");
       state.failed = false;
       const records = await step(state, first ? { limit: kPage } : { order: "oldest", limit: kMostPerRequest }, signal);
