@@ -228,7 +228,8 @@ TEST_F(SharedBandwidthTest, CompactionGetsWhatCommitsLeave) {
 
   AllowCompaction();
   ASSERT_TRUE(RunUntil([&] { return IsBudgetTheLimit(0); }));
-  EXPECT_LE(Measure(2 * kSecond).p99_ms, 2 * undisturbed.p99_ms);
+  // Waits are whole milliseconds, and twice the undisturbed one doubles its rounding error.
+  EXPECT_LT(Measure(2 * kSecond).p99_ms, 2 * (undisturbed.p99_ms + 1));
   EXPECT_TRUE(RunLonger([&] { return StoredBytes(0, "table") < kTableBytes * 6 / 10; }));
   EXPECT_GT(ChargedBytes(0), uint64_t{kTableBytes});
 }
