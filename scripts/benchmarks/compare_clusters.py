@@ -12,6 +12,7 @@ from servers import start_cairn
 
 NODES = range(3)
 TOOLS = ROOT / "build/compare"
+KAFKA_JARS = str(ROOT / "build/kafka-clients/mvn/*")
 NATS_SERVER = "github.com/nats-io/nats-server/v2@v2.15.3"
 # Those of kafka-server-start.sh.
 JVM_FLAGS = [
@@ -26,7 +27,7 @@ JVM_FLAGS = [
 
 
 def kafka_command(port: int, node: int, data: Path) -> list[str]:
-    config, jars = data / "server.properties", str(ROOT / "build/kafka-clients/mvn/*")
+    config = data / "server.properties"
     voters = ",".join(f"{n}@127.0.0.1:{port + 10 + n}" for n in NODES)
     config.write_text(
         f"process.roles=broker,controller\nnode.id={node}\ncontroller.quorum.voters={voters}\n"
@@ -39,7 +40,7 @@ def kafka_command(port: int, node: int, data: Path) -> list[str]:
         [
             "java",
             "-cp",
-            jars,
+            KAFKA_JARS,
             "kafka.tools.StorageTool",
             "format",
             "--cluster-id",
@@ -50,7 +51,14 @@ def kafka_command(port: int, node: int, data: Path) -> list[str]:
         check=True,
         capture_output=True,
     )
-    return ["java", *JVM_FLAGS, "-cp", jars, "kafka.Kafka", str(config)]
+    return ["java", *JVM_FLAGS, "-cp", KAFKA_JARS, "kafka.Kafka", str(config)]
+
+
+def producer_perf_command(addresses: list[str], topic: str, records: int, record_bytes: int) -> list[str]:
+    """kafka-producer-perf-test.sh at full speed, with the JVM flags of that script and the producer's defaults."""
+    java = ["java", "-Xmx512M", *JVM_FLAGS[2:], "-cp", KAFKA_JARS, "org.apache.kafka.tools.ProducerPerformance"]
+    load = [f"--topic={topic}", f"--num-records={records}", f"--record-size={record_bytes}", "--throughput=-1"]
+    return [*java, *load, f"--bootstrap-server={','.join(addresses)}"]
 
 
 def nats_command(setting: str, port: int, node: int, data: Path) -> list[str]:

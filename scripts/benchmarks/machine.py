@@ -14,6 +14,12 @@ def cpu_seconds(pids: list[int]) -> float:
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
+def children_seconds() -> float:
+    """The CPU time of the child processes that have exited."""
+    times = os.times()
+    return times.children_user + times.children_system
+
+
 def busy_seconds() -> float:
     """The CPU time of the whole machine."""
     user, nice, system, _, _, irq, soft_irq = map(int, Path("/proc/stat").read_text().split()[1:8])

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -13,8 +14,9 @@ import (
 
 // cairn or Apache Kafka. By default, franz-go uses acks=all and idempotence.
 type kafkaSystem struct {
-	client *kgo.Client
-	admin  *kadm.Client
+	producers []*kgo.Client
+	sent      *atomic.Int64
+	admin     *kadm.Client
 }
 
 func kafkaClient(options ...kgo.Opt) *kgo.Client {
@@ -23,10 +25,21 @@ func kafkaClient(options ...kgo.Opt) *kgo.Client {
 		kgo.RetryBackoffFn(func(int) time.Duration { return retryPause }))...))
 }
 
+func kafkaProducer(options ...kgo.Opt) *kgo.Client {
+	codec := kgo.NoCompression()
+	if *lz4 {
+		codec = kgo.Lz4Compression()
+	}
+	return kafkaClient(append(options, kgo.DefaultProduceTopic(*name), kgo.ProducerLinger(*linger), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchCompression(codec), kgo.UnknownTopicRetries(-1))...)
+}
+
 func connectKafka() system {
-	client := kafkaClient(kgo.DefaultProduceTopic(*name), kgo.ProducerLinger(*linger), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.UnknownTopicRetries(-1))
-	return kafkaSystem{client, kadm.NewClient(client)}
+	clients := make([]*kgo.Client, *producers)
+	for i := range clients {
+		clients[i] = kafkaProducer()
+	}
+	return kafkaSystem{clients, new(atomic.Int64), kadm.NewClient(clients[0])}
 }
 
 func (k kafkaSystem) create() error {
@@ -63,7 +76,8 @@ func (k kafkaSystem) leader() string {
 }
 
 func (k kafkaSystem) send(partition int, value []byte, acknowledged func()) {
-	k.client.Produce(ctx, &kgo.Record{Partition: int32(partition), Value: value}, func(_ *kgo.Record, err error) {
+	producer := k.producers[int(k.sent.Add(1))%len(k.producers)]
+	producer.Produce(ctx, &kgo.Record{Partition: int32(partition), Value: value}, func(_ *kgo.Record, err error) {
 		check(err)
 		acknowledged()
 	})

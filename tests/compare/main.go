@@ -1,6 +1,6 @@
-// The load generator of scripts/bench compare. It uses 1,000-byte records and three replicas.
+// The load generator of scripts/bench compare. It uses three replicas.
 //
-//	load [FLAG...] create|fill|remove|write|read|steady
+//	load [FLAG...] create|fill|remove|write|read|steady|transact
 //
 // A measurement prints three lines of JSON: when it begins, when it ends, and its latencies.
 package main
@@ -10,6 +10,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"flag"
+	"fmt"
 	"log"
 	"math/rand"
 	"os"
@@ -22,11 +23,10 @@ import (
 )
 
 const (
-	recordBytes = 1000
-	replicas    = 3
-	inFlight    = 10_000 // records; the default of franz-go
-	leadIn      = time.Second
-	retryPause  = 100 * time.Millisecond
+	replicas   = 3
+	inFlight   = 10_000 // records; the default of franz-go
+	leadIn     = time.Second
+	retryPause = 100 * time.Millisecond
 )
 
 var (
@@ -36,13 +36,18 @@ var (
 	partitions = flag.Int("partitions", 3, "or streams")
 	duration   = flag.Duration("duration", 20*time.Second, "")
 	backlog    = flag.Int("backlog", 300_000, "records of fill and read")
-	rate       = flag.Int("rate", 1000, "records per second of steady")
-	consumes   = flag.Bool("consumer", false, "steady also measures the delivery to a consumer")
+	rate       = flag.Int("rate", 1000, "records of steady, or transactions, per second")
+	size       = flag.Int("size", 1000, "bytes of a record")
+	producers  = flag.Int("producers", 1, "Kafka clients that take turns")
+	consumers  = flag.Int("consumers", 0, "each follows the whole topic during steady; the first measures the delivery")
+	keyed      = flag.Bool("keyed", false, "steady chooses partitions at random, as keys would")
+	lz4        = flag.Bool("lz4", false, "steady sends text, which Kafka producers compress")
 	linger     = flag.Duration("linger", 5*time.Millisecond, "of Kafka producers")
 	ackTimeout = flag.Duration("ack-timeout", time.Minute, "until a NATS producer repeats a record")
 
 	ctx     = context.Background()
-	payload = make([]byte, recordBytes)
+	random  = rand.New(rand.NewSource(1))
+	payload []byte
 	records atomic.Int64 // acknowledged, or read
 )
 
@@ -126,8 +131,15 @@ func steady(target system) map[string]any {
 		}
 	}
 	acknowledged := noteIn("ack")
-	if *consumes {
+	if *consumers > 0 {
 		attach(target, noteIn("delivery"))
+	}
+	for i := 1; i < *consumers; i++ {
+		attach(target, func([]byte) {})
+	}
+	nextValue := func() []byte { return slices.Clone(payload) }
+	if *lz4 {
+		nextValue = textValues()
 	}
 	write(target, *partitions)
 	leader := target.leader()
@@ -135,9 +147,13 @@ func steady(target system) map[string]any {
 	go func() {
 		for i := range count {
 			sleepUntil(start.Load() + int64(i)*int64(interval))
-			value := slices.Clone(payload)
+			value := nextValue()
 			binary.BigEndian.PutUint32(value, uint32(i))
-			target.send(i%*partitions, value, func() {
+			partition := i % *partitions
+			if *keyed {
+				partition = random.Intn(*partitions)
+			}
+			target.send(partition, value, func() {
 				records.Add(1)
 				acknowledged(value)
 			})
@@ -145,6 +161,19 @@ func steady(target system) map[string]any {
 	}()
 	measure(leader)
 	pending.Wait()
+	return percentiles(latencies)
+}
+
+// Returns a source of values that compress as application events do.
+func textValues() func() []byte {
+	var text []byte
+	for len(text) < 4<<20 {
+		text = fmt.Appendf(text, `{"order":%d,"customer":"c-%d","status":"shipped","total":%d}`, random.Intn(1e8), random.Intn(1e4), random.Intn(1e3))
+	}
+	return func() []byte { return slices.Clone(text[random.Intn(len(text)-*size):][:*size]) }
+}
+
+func percentiles(latencies map[string][]float64) map[string]any {
 	result := map[string]any{}
 	for kind, samples := range latencies {
 		slices.Sort(samples)
@@ -157,7 +186,7 @@ func steady(target system) map[string]any {
 func attach(target system, received func(value []byte)) {
 	seen := make([]atomic.Bool, *partitions)
 	target.consume(false, func(value []byte) {
-		if len(value) == recordBytes {
+		if len(value) == *size {
 			received(value)
 		} else {
 			seen[binary.BigEndian.Uint32(value)].Store(true)
@@ -182,7 +211,8 @@ func sleepUntil(unixNano int64) {
 
 func main() {
 	flag.Parse()
-	rand.New(rand.NewSource(1)).Read(payload[4:])
+	payload = make([]byte, *size)
+	random.Read(payload[4:])
 	connect := map[string]func() system{"kafka": connectKafka, "kafka-fsync": connectKafka, "nats": connectNats}[*protocol]
 	if connect == nil {
 		log.Fatal("unknown protocol ", *protocol)
@@ -210,7 +240,9 @@ func main() {
 		report(map[string]any{})
 	case "steady":
 		report(steady(target))
+	case "transact":
+		report(transact())
 	default:
-		log.Fatal("usage: load [FLAG...] create|fill|remove|write|read|steady")
+		log.Fatal("usage: load [FLAG...] create|fill|remove|write|read|steady|transact")
 	}
 }
