@@ -18,6 +18,7 @@ class SuiteRun:
         self.name = name
         self.log = Path(f"build/logs/{name}.log")
         self.log.parent.mkdir(parents=True, exist_ok=True)
+        self.log.unlink(missing_ok=True)  # a failed run may have another name for this file
         self.log.write_text("")
         self.began = time.monotonic()
         self.ended: float | None = None
@@ -56,8 +57,18 @@ class SuiteRun:
                         )
 
     def fail(self, what: str, output: str = "") -> None:
+        if not self.failed:
+            self.keep_log()
         self.failed.append(what)
         print(f"FAILED: {what}", *output.splitlines()[-SHOWN_LINES:], sep="\n", flush=True)
+
+    def keep_log(self) -> None:
+        """Gives the log a second name, which no later run replaces."""
+        now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+        kept = self.log.parent / "failed" / f"{self.name}-{now}-{os.getpid()}.log"
+        kept.parent.mkdir(exist_ok=True)
+        kept.hardlink_to(self.log)
+        self.log = kept
 
     def skip(self, what: str, output: str) -> None:
         reasons = (
