@@ -81,7 +81,9 @@ class Cluster:
     ) -> None:
         self.limits = [DiskLimit(stack, port + node, device_of(scratch)) for node in NODES]
         self.log = stack.enter_context((TOOLS / f"{port}.log").open("w"))
-        lab = stack.enter_context(Lab(server if isinstance(server, str) else "", scratch))
+        directory = scratch / str(port)
+        directory.mkdir()
+        lab = stack.enter_context(Lab(server if isinstance(server, str) else "", directory))
         self.nodes = lab.processes
         if isinstance(server, str):
             self.addresses = start_cairn(
@@ -90,7 +92,7 @@ class Cluster:
             return
         self.addresses = [f"127.0.0.1:{port + node}" for node in NODES]
         for node in NODES:
-            data, log = scratch / str(port + node), TOOLS / f"server-{port + node}.log"
+            data, log = directory / str(node), TOOLS / f"server-{port + node}.log"
             data.mkdir()
             log.write_text("")
             process = Process(self.limits[node].prefix + server(port, node, data), log, lab.environment)

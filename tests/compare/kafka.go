@@ -12,6 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// The default of the Java client and of librdkafka.
+const javaFetchWait = 500 * time.Millisecond
+
 // cairn or Apache Kafka. By default, franz-go uses acks=all and idempotence.
 type kafkaSystem struct {
 	producers []*kgo.Client
@@ -88,7 +91,7 @@ func (k kafkaSystem) consume(fromStart bool, received func([]byte)) func() {
 	if fromStart {
 		offset = offset.AtStart()
 	}
-	client := kafkaClient(kgo.ConsumeTopics(*name), kgo.ConsumeResetOffset(offset), kgo.FetchMaxWait(retryPause))
+	client := kafkaClient(kgo.ConsumeTopics(*name), kgo.ConsumeResetOffset(offset), kgo.FetchMaxWait(javaFetchWait))
 	go func() {
 		for fetches := client.PollFetches(ctx); !fetches.IsClientClosed(); fetches = client.PollFetches(ctx) {
 			fetches.EachRecord(func(record *kgo.Record) { received(record.Value) })

@@ -192,10 +192,13 @@ func attach(target system, received func(value []byte)) {
 			seen[binary.BigEndian.Uint32(value)].Store(true)
 		}
 	})
-	for partition := range seen {
-		for !seen[partition].Load() {
-			target.send(partition, binary.BigEndian.AppendUint32(nil, uint32(partition)), func() {})
-			time.Sleep(retryPause)
+	for waits := true; waits; time.Sleep(retryPause) {
+		waits = false
+		for partition := range seen {
+			if !seen[partition].Load() {
+				target.send(partition, binary.BigEndian.AppendUint32(nil, uint32(partition)), func() {})
+				waits = true
+			}
 		}
 	}
 }
