@@ -56,13 +56,16 @@ void AdminService::DescribeCluster(UnaryCall* call, const v1::DescribeClusterReq
   }
   context_.node.reports().Report(
       [call, request, response, this](const absl::StatusOr<cluster::ClusterReport>& report) {
-        if (report.ok()) {
-          WriteCluster(context_.node.metadata()->metadata, *report,
-                       context_.node.membership().Observe(), request->topic(), *response);
-          WriteNodeDetails(context_.node.metadata()->metadata, *report,
-                           context_.node.clock().WallMs(), *response);
+        if (!report.ok()) return call->End(report.status());
+        const auto view = context_.node.metadata();
+        if (view->metadata.cluster_id.is_nil()) {
+          return call->End(absl::UnavailableError("this node is still joining its cluster"));
         }
-        call->End(report.status());
+
+        WriteCluster(view->metadata, *report, context_.node.membership().Observe(),
+                     request->topic(), *response);
+        WriteNodeDetails(view->metadata, *report, context_.node.clock().WallMs(), *response);
+        call->End(absl::OkStatus());
       });
 }
 
