@@ -9,8 +9,11 @@ import signal
 import subprocess
 import sys
 import unittest
+import uuid
+from contextlib import suppress
 from typing import Any
 
+from access import open_http
 from harness import Lab, Node, wait_until
 
 CAIRN = os.path.abspath(sys.argv.pop(1))
@@ -76,6 +79,21 @@ class ClustersTest(unittest.TestCase):
 
 
 class IdentityTest(ClustersTest):
+    def test_a_starting_node_never_describes_a_cluster_without_an_id(self) -> None:
+        def first_id(node: Node) -> str:
+            """Asks without a pause, because the ID is unknown for only a few milliseconds."""
+            path, headers = "/cairn.v1.Admin/DescribeCluster", {"Content-Type": "application/json"}
+            while node.is_running():
+                with suppress(OSError), open_http(node.port, path, "admin", b"{}", headers=headers) as response:
+                    return json.load(response)["clusterId"]
+            raise AssertionError(node.exit_report())
+
+        for number in range(20):
+            node = Node(self.lab, f"new-{number}")
+            node.start()
+            self.assertNotEqual(uuid.UUID(first_id(node)).int, 0)
+            node.stop()
+
     def test_nodes_with_join_addresses_form_their_own_cluster_at_a_reused_address(self) -> None:
         prod = self.form("prod")
         staging = self.take_address(prod[2], "prod-2", "--bootstrap-expect", "2", "--log-level", "debug")
@@ -86,7 +104,7 @@ class IdentityTest(ClustersTest):
         prod = self.form("prod")
         stranger = self.take_address(prod[0], "stranger")
         stranger.start_ready()
-        stranger.await_output("this node belongs to cluster")
+        stranger.await_output("the called node belongs to cluster")
         self.assertEqual(list(self.members(stranger)), ["stranger"])
         stranger.stop()
         wait_until(lambda: self.members(prod[1]), "the cluster has a controller")

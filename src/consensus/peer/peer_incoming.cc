@@ -106,8 +106,8 @@ absl::Status PeerIncoming::OnHello(const Frame& frame) {
   }
   if (!self.cluster.is_nil() && !peer.cluster.is_nil() && self.cluster != peer.cluster) {
     return refuse(PeerRejection::kWrongCluster, RefusalReason::kWrongCluster,
-                  base::StrCat("this node belongs to cluster ", self.cluster.ToString(),
-                               ", its peer to cluster ", peer.cluster.ToString()));
+                  base::StrCat("the called node belongs to cluster ", self.cluster.ToString(),
+                               ", and the caller to cluster ", peer.cluster.ToString()));
   }
   // Between two members, the cluster ID has decided.
   const bool has_new_node = self.cluster.is_nil() || peer.cluster.is_nil();
