@@ -161,9 +161,9 @@ RecordWait ShardPartition::AwaitRecords(Offset from, Ready ready) {
 
 RecordWait ShardPartition::AwaitRecords(Offset from, Isolation isolation, Ready ready) {
   const WaitingReaders::Id id = readers_.NewId();
-  dependencies_.loop->Post([self = shared_from_this(), from, id,
-                            committed = isolation == Isolation::kCommitted,
-                            ready = std::move(ready)]() mutable {
+  dependencies_.loop->Relay([self = shared_from_this(), from, id,
+                             committed = isolation == Isolation::kCommitted,
+                             ready = std::move(ready)]() mutable {
     const Offset end = committed ? self->stable_end() : self->high_watermark();
     if (absl::Status status = self->CheckOpen(); !status.ok()) {
       ready(std::move(status));
@@ -179,7 +179,7 @@ RecordWait ShardPartition::AwaitRecords(Offset from, Isolation isolation, Ready 
 }
 
 void ShardPartition::Cancel(uint64_t wait) {
-  dependencies_.loop->Post([self = shared_from_this(), wait] {
+  dependencies_.loop->Relay([self = shared_from_this(), wait] {
     const absl::Status cancelled = absl::CancelledError("the wait was cancelled");
     self->readers_.Notify(wait, cancelled);
     self->committed_readers_.Notify(wait, cancelled);

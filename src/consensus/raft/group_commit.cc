@@ -308,7 +308,7 @@ void GroupCommit::ScheduleTick() {
   tick_timer_ = loop_.PostAfter(log::LogSyncer::kTickMs * 1'000'000, [this] {
     disk_.Post([this] {
       log::LogSyncer::LogList logs = syncer_.Tick();
-      loop_.Post([this, due = std::move(logs), again = syncer_.needs_ticks()] {
+      loop_.Relay([this, due = std::move(logs), again = syncer_.needs_ticks()] {
         tick_timer_ = 0;
         CheckpointDue(due);
         if (again) ScheduleTick();

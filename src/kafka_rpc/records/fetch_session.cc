@@ -195,7 +195,7 @@ void FetchSession::Await(Slot& slot, broker::Partition& partition, Offset end) {
   slot.wait = partition.AwaitRecords(end, [weak = weak_from_this(), &loop = loop_,
                                            number = slot.wait_number](const absl::Status& status) {
     if (absl::IsCancelled(status)) return;
-    loop.Post([weak, number, status] {
+    loop.Relay([weak, number, status] {
       if (const auto self = weak.lock()) self->OnReady(number, status);
     });
   });
