@@ -36,6 +36,6 @@ cairn_test(sim OPTIMIZED
           scenarios/replication/broken_link_test.cc scenarios/replication/calm_test.cc
           scenarios/replication/cut_network_test.cc scenarios/replication/new_leader_test.cc scenarios/replication/new_topic_test.cc
           scenarios/replication/overload_test.cc scenarios/replication/quiescence_test.cc scenarios/replication/regression_test.cc
-          scenarios/replication/replication_test.cc
+          scenarios/replication/replication_cost_test.cc scenarios/replication/replication_test.cc
           workloads/archive_test.cc workloads/backup_test.cc workloads/compaction_test.cc workloads/kafka_test.cc
           workloads/transfers_test.cc workloads/workloads_test.cc)
