@@ -27,8 +27,8 @@ def user_for(*given: str) -> str:
     user = re.sub(r"\W+", "-", row)
     if not (created := SECRETS / f"{user}.created").exists():
         for command in (
-            *secured.grants_for(user, row, "*"),
             ["user", "set", user, "--new-password-file", secured.password_file(SECRETS, user)],
+            *secured.grants_for(user, row, "*"),
         ):
             subprocess.run(
                 [CAIRN, *command, *access.login_flags(ADDRESS, "admin")],
@@ -66,6 +66,8 @@ def main(name: str, program: str, *given: str) -> None:
             f"{user}:{access.password_of(user)}",
         ]
     elif given[0] == "server":
+        for created in SECRETS.glob("*.created"):  # a page may start a second cluster, which has no users yet
+            created.unlink()
         arguments = [*given, *secured.node_flags(CAIRN, SECRETS)]
     else:
         arguments = [*given, *access.login_flags(ADDRESS, user_for(*given))]
