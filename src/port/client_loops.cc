@@ -15,7 +15,7 @@ class ClientLoops::Loop {
   Loop(const Options& options, size_t number)
       : options_(options),
         number_(number),
-        acceptor_(events, options.on_tls_refused, kMaxHandshakes),
+        acceptor_(events, options.on_tls_refused),
         events(base::StrCat(options.name, "-", number), env::EventLoop::Lends::kAlways) {}
 
   // The number of clients here, including those being handed over. Any thread.

@@ -19,9 +19,6 @@
 
 namespace cairn::port {
 
-// TLS handshakes under way on one loop; each costs a millisecond of it.
-inline constexpr size_t kMaxHandshakes = 128;
-
 // A client that has come to its loop.
 struct Arrival {
   std::unique_ptr<env::Connection> socket;

@@ -24,10 +24,16 @@ struct TlsAcceptor::State : std::enable_shared_from_this<State> {
     env::Executor::TimerId timer = 0;
   };
 
+  struct Begun {
+    env::Connection* connection;  // the handshake owns it
+    env::Executor::TimerId timer = 0;
+    bool is_slow = false;
+  };
+
   State(env::Executor& on, Refused on_refused, size_t limit)
       : executor(on), refused(std::move(on_refused)), max_handshakes(limit) {}
 
-  bool MayBegin() const { return !is_pausing && under_way < max_handshakes; }
+  bool MayBegin() const { return !is_pausing && under_way.size() < max_handshakes; }
 
   void Enqueue(Waiting one) {
     if (queue.size() >= kMaxWaitingTlsHandshakes) Refuse(Take(queue.begin()->first));
@@ -57,15 +63,27 @@ struct TlsAcceptor::State : std::enable_shared_from_this<State> {
   }
 
   void Begin(Waiting one) {
-    ++under_way;
+    const uint64_t number = next_number++;
+    const auto timer = executor.PostAfter(kSlowTlsHandshakeNs, [weak = weak_from_this(), number] {
+      if (const auto self = weak.lock()) self->OnSlow(number);
+    });
+    under_way.emplace(number, Begun{.connection = one.connection.get(), .timer = timer});
+
     std::string address = one.connection->peer_address();
     TlsConnection::Accept(
         std::move(one.connection), std::move(one.received), std::move(one.context), executor,
         kTlsHandshakeTimeoutNs,
-        [self = shared_from_this(), peer = std::move(address), done = std::move(one.done)](
+        [self = shared_from_this(), number, peer = std::move(address), done = std::move(one.done)](
             absl::StatusOr<std::unique_ptr<TlsConnection>> accepted) mutable {
+          const auto begun = self->under_way.extract(number);
+          if (begun) self->executor.Cancel(begun.mapped().timer);
           if (self->stopped) return;
-          self->executor.Post([self] { self->OnHandshakeEnded(); });
+
+          if (!begun) {
+            return self->refused(
+                peer, absl::DeadlineExceededError("the TLS handshake was slow, and others waited"));
+          }
+          self->executor.Post([self] { self->BeginNewest(); });
           if (!accepted.ok()) return self->refused(peer, accepted.status());
           done(*std::move(accepted));
         });
@@ -77,8 +95,10 @@ struct TlsAcceptor::State : std::enable_shared_from_this<State> {
     });
   }
 
-  void OnHandshakeEnded() {
-    --under_way;
+  void OnSlow(uint64_t number) {
+    const auto begun = under_way.find(number);
+    if (begun == under_way.end()) return;
+    begun->second.is_slow = true;
     BeginNewest();
   }
 
@@ -88,13 +108,17 @@ struct TlsAcceptor::State : std::enable_shared_from_this<State> {
   }
 
   void BeginNewest() {
-    if (MayBegin() && !queue.empty()) Begin(Take(queue.rbegin()->first));
+    if (queue.empty() || is_pausing) return;
+    if (!MayBegin() && under_way.begin()->second.is_slow) {
+      under_way.extract(under_way.begin()).mapped().connection->Close();
+    }
+    if (MayBegin()) Begin(Take(queue.rbegin()->first));
   }
 
   env::Executor& executor;
   const Refused refused;
   const size_t max_handshakes;
-  size_t under_way = 0;
+  std::map<uint64_t, Begun> under_way;  // oldest first
   bool is_pausing = false;
   std::map<uint64_t, Waiting> queue;  // in the order of arrival
   uint64_t next_number = 0;
@@ -111,6 +135,7 @@ void TlsAcceptor::Accept(std::unique_ptr<env::Connection> connection, std::strin
                      std::move(done)};
   if (state_->MayBegin()) return state_->Begin(std::move(one));
   state_->Enqueue(std::move(one));
+  state_->BeginNewest();
 }
 
 void TlsAcceptor::Stop() {

@@ -1,9 +1,10 @@
 // TlsAcceptor: the server's side of TLS handshakes, which finishes work before it begins more.
 //
 // It starts one handshake at a time, and lets the loop serve the begun ones and its established
-// connections before the next. A handshake that waits for its client delays no other, up to a
-// limit. Of the waiting connections, the newest goes first: under overload, the oldest one's client
-// is about to give up, and the work for it would be lost. Those that have given up are dropped.
+// connections before the next. A handshake that waits for its client delays no other. When all
+// places are taken, the oldest slow one makes room. Of the waiting connections, the newest goes
+// first: under overload, the oldest one's client is about to give up, and the work for it would be
+// lost. Those that have given up are dropped.
 #pragma once
 
 #include <cstddef>
@@ -19,6 +20,8 @@ namespace cairn::security {
 
 // From the first bytes to the end of the handshake.
 inline constexpr int64_t kTlsHandshakeTimeoutNs = 5'000'000'000;
+// After this long, a handshake loses its place if another connection needs it.
+inline constexpr int64_t kSlowTlsHandshakeNs = 1'000'000'000;
 // Handshakes under way; each costs about 50 KiB of OpenSSL's.
 inline constexpr size_t kMaxTlsHandshakes = 512;
 // Connections that wait for their handshake; each holds its ClientHello, of at most 16 KiB.

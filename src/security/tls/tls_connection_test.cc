@@ -120,21 +120,45 @@ TEST_F(TlsConnectionTest, HandshakesBeyondTheLimitWaitForTheirTurnOrTheirTimeout
     overloaded += absl::IsResourceExhausted(why) ? 1 : 0;
   };
   TlsAcceptor acceptor(executor_, refused, 1);
-  // Only the last client speaks. Each of the others holds the one place until it times out.
+  // Only the last client speaks. Each of the others holds the one place until it is slow.
   std::vector<std::unique_ptr<env::Connection>> clients;
-  for (int i = 0; i < 12; ++i) {
+  std::vector<std::unique_ptr<env::Connection>> servers;
+  for (int i = 0; i < 50; ++i) {
     clients.push_back(ConnectRaw());
-    acceptor.Accept(std::move(raw_server_), "", context, [&](auto) { ++served; });
-    if (i != 11) continue;
-    TlsConnection::Connect(std::move(clients[11]), "b", Client(lab_.IssueClient("alice")),
-                           executor_, kTlsQueueTimeoutNs,
-                           [this](Opened opened) { client_ = std::move(opened); });
+    servers.push_back(std::move(raw_server_));
   }
-  executor_.RunFor(kTlsHandshakeTimeoutNs + kSecond);
+  for (auto& server : servers) {
+    acceptor.Accept(std::move(server), "", context, [&](auto) { ++served; });
+  }
+  TlsConnection::Connect(std::move(clients.back()), "b", Client(lab_.IssueClient("alice")),
+                         executor_, kTlsQueueTimeoutNs,
+                         [this](Opened opened) { client_ = std::move(opened); });
+  executor_.RunFor(kSlowTlsHandshakeNs * 3 / 2);
   EXPECT_EQ(served, 1U) << "the newest connection goes first";
   EXPECT_EQ(overloaded, 0U);
   executor_.RunFor(2 * kTlsQueueTimeoutNs);
   EXPECT_GT(overloaded, 0U);
+}
+
+TEST_F(TlsConnectionTest, ASlowHandshakeKeepsItsPlaceUntilAnotherNeedsIt) {
+  const auto context = Server(lab_.IssueNode("node-1"));
+  std::vector<absl::Status> failures;
+  TlsAcceptor acceptor(
+      executor_, [&](const std::string&, const absl::Status& why) { failures.push_back(why); }, 1);
+  const auto silent = ConnectRaw();
+  acceptor.Accept(std::move(raw_server_), "", context, [](auto) {});
+  executor_.RunFor(2 * kSlowTlsHandshakeNs);
+  auto healthy = ConnectRaw();
+  EXPECT_TRUE(failures.empty());
+
+  size_t served = 0;
+  acceptor.Accept(std::move(raw_server_), "", context, [&](auto) { ++served; });
+  TlsConnection::Connect(std::move(healthy), "b", Client(lab_.IssueClient("alice")), executor_,
+                         kHandshakeNs, [this](Opened opened) { client_ = std::move(opened); });
+  executor_.RunFor(kSlowTlsHandshakeNs / 2);
+  EXPECT_EQ(served, 1U);
+  ASSERT_EQ(failures.size(), 1U);
+  EXPECT_EQ(failures[0].code(), absl::StatusCode::kDeadlineExceeded) << failures[0];
 }
 
 TEST_F(TlsConnectionTest, AWaitingConnectionWhoseClientHasLeftGetsNoHandshake) {
@@ -143,8 +167,9 @@ TEST_F(TlsConnectionTest, AWaitingConnectionWhoseClientHasLeftGetsNoHandshake) {
   TlsAcceptor acceptor(
       executor_, [&](const std::string&, const absl::Status&) { ++failed; }, 1);
   const auto silent = ConnectRaw();
-  acceptor.Accept(std::move(raw_server_), "", context, [](auto) {});
+  auto first = std::move(raw_server_);
   auto leaving = ConnectRaw();
+  acceptor.Accept(std::move(first), "", context, [](auto) {});
   acceptor.Accept(std::move(raw_server_), "", context, [](auto) {});
   leaving->Write(std::string(300, 'x'), [&](const absl::Status&) { leaving->Close(); });
 
