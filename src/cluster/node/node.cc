@@ -425,14 +425,7 @@ void Node::MakeCompactor() {
       .host = core_.host.get(),
       .peers = &core_.peers,
       .gate = core_.gate.get(),
-      .leader =
-          [this](GroupId group) {
-            // Raft does not tell a removed replica of later leaders, so the leaders' announcements
-            // count, too.
-            const GroupLeadership known = core_.LeadershipOf(group);
-            const LeaderTable::Entry announced = core_.leaders.Find(group);
-            return announced.term > known.term ? announced.leader : known.leader;
-          },
+      .leader = [this](GroupId group) { return core_.LeadershipOf(group).leader; },
       .begin_anew = [this](GroupId group) { core_.arranger->BeginAnew(group); },
       .duties = core_.duties,
       .limits = core_.options.compaction,

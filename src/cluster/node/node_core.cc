@@ -89,12 +89,7 @@ NodeId NodeCore::LeaderOf(GroupId group) const {
   if (group == kControllerGroup) {
     return member ? controller->replica().leader() : NodeId();
   }
-  const auto hosted = host->Find(group);
-  if (hosted != nullptr && hosted->replica != nullptr) {
-    const NodeId leader = hosted->replica->leader();
-    if (leader.value() != 0) return leader;
-  }
-  return leaders.Find(group).leader;
+  return LeadershipOf(group).leader;
 }
 
 std::shared_ptr<consensus::RaftReplica> NodeCore::ReplicaOf(GroupId group) const {
@@ -124,16 +119,19 @@ void NodeCore::Wake() {
   scope.Post([this] { supervisor->Wake(); });
 }
 
+// A replica hears of no later leader once it is removed, or while its shard is stuck. So the
+// leaders' announcements count, too.
 GroupLeadership NodeCore::LeadershipOf(GroupId group) const {
+  const LeaderTable::Entry announced = leaders.Find(group);
   const auto hosted = host->Find(group);
   if (hosted != nullptr && hosted->replica != nullptr) {
     const consensus::RaftReplica& replica = *hosted->replica;
     // Read the term first, so that a leader is never paired with an earlier term.
     const Term term = replica.published_term();
     const NodeId leader = replica.leader();
-    if (leader.value() != 0) return {leader, term, replica.is_leader(), replica.serves_reads()};
+    const bool is_current = leader.value() != 0 && term >= announced.term;
+    if (is_current) return {leader, term, replica.is_leader(), replica.serves_reads()};
   }
-  const LeaderTable::Entry announced = leaders.Find(group);
   return {.leader = announced.leader, .term = announced.term};
 }
 

@@ -231,6 +231,19 @@ TEST_F(QuiescenceTest, AStuckShardLosesItsLeadersWhileTheOtherOneSendsMessages) 
   ExpectQuiescence();
 }
 
+TEST_F(QuiescenceTest, TheNodeOfAStuckShardNamesTheNewLeaders) {
+  cluster_.machine(leader_).SetControllerLoopHangs(true);
+  world_.fabric.RunFor(kFailoverNs + 2 * kSecond);
+  for (const GroupId group : groups_) {
+    const size_t successor = LeaderOf(group, leader_);
+    if (successor == 3) continue;
+    const auto& stuck = cluster_.machine(leader_).node();
+    EXPECT_EQ(stuck.LeadershipOf(group).leader, cluster_.machine(successor).node().id());
+    EXPECT_EQ(stuck.LeaderOf(group), cluster_.machine(successor).node().id());
+  }
+  cluster_.machine(leader_).SetControllerLoopHangs(false);
+}
+
 TEST_F(QuiescenceTest, ASleepingLeaderStepsDownWhenItsLastFollowerFails) {
   cluster_.machine(follower_).Crash(true);
   world_.fabric.RunFor(10 * kSecond);
