@@ -22,6 +22,9 @@ constexpr int kElectionsWithoutBackoff = 2;
 constexpr int kMaxElectionDoublings = 3;
 // An election takes two round trips, and should end before the next candidate's timeout.
 constexpr int64_t kDelaysPerTimeout = 4;
+// A voter first finishes the sync that is under way, and then that of its vote.
+constexpr int64_t kSyncsPerVote = 2;
+constexpr int64_t kMaxVoteWaitMs = 30'000;
 // A follower that does not answer gets its next heartbeat after this part of its silence. So a
 // node that opens thousands of replicas is not kept busy with heartbeats for the others.
 constexpr int64_t kSilencePerPause = 4;
@@ -54,7 +57,10 @@ int64_t RaftReplica::ElectionTimeoutMs() const {
   const int64_t timeout_ms = std::min(usual_ms << doublings, timeouts.longest_ms());
   // A follower may find a faster leader, but no election is faster than a majority.
   if (leader.value() != 0) return timeout_ms;
-  return std::max(timeout_ms, kDelaysPerTimeout * QuorumDelayMs());
+  const bool leads = core_->state() == RaftState::kLeader;
+  const int64_t stall_ms = leads ? 0 : dependencies_.counters->disks.BestRecentMs(NowMs());
+  const int64_t vote_ms = std::min(kSyncsPerVote * stall_ms, kMaxVoteWaitMs);
+  return std::max({timeout_ms, kDelaysPerTimeout * QuorumDelayMs(), vote_ms});
 }
 
 // The controller's group never quiesces, and does not use the shard's connections.

@@ -91,6 +91,21 @@ TEST_F(SlowDiskTest, ReplicasStayOpenAndAcknowledgeWhenAllSyncsTakeSeconds) {
   EXPECT_EQ(Elections(), elections);
 }
 
+TEST_F(SlowDiskTest, AFailedLeaderIsReplacedWhenAllSyncsTakeSeconds) {
+  produce_every_ms_ = 50;
+  const auto partitions = LivePartitionsLedBy(0) + LivePartitionsLedBy(1) + LivePartitionsLedBy(2);
+  for (size_t at = 0; at < cluster_.size(); ++at) {
+    cluster_.machine(at).SetDiskLatency(300 * kMs);
+    cluster_.machine(at).SetDiskStalls({.one_in = 1, .duration_ns = 7 * kSecond});
+  }
+  world_.fabric.RunFor(60 * kSecond);
+  ASSERT_GT(LivePartitionsLedBy(1), 0);
+
+  cluster_.machine(1).Crash(true);
+  world_.fabric.RunFor(120 * kSecond);
+  EXPECT_EQ(LivePartitionsLedBy(0) + LivePartitionsLedBy(2), partitions);
+}
+
 // The node runs for a tenth of each period of its quota, and its disk's threads in every fourth.
 TEST_F(SlowDiskTest, ANodeThatLacksCpuIsNotTakenForOneWithASlowDisk) {
   Machine& starved = cluster_.machine(1);
