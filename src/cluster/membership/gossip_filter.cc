@@ -45,6 +45,7 @@ bool GossipFilter::IsStranger(const gossip::Tags& tags) const {
   if (!cluster_.empty()) return cluster != cluster_;
 
   const IdentityMatch match = MatchIdentities(identity_tag_, TagOf(tags, kIdentityTag));
+  if (match == IdentityMatch::kDifferent) return true;
   return match != IdentityMatch::kSame && !expected_.contains(cluster);
 }
 

@@ -194,6 +194,19 @@ TEST_F(MembershipTest, AnIdentityDecidesWhereBothSidesHaveOne) {
   EXPECT_THAT(Alive(*staging), ElementsAre("n3"));
 }
 
+// A member announces its configured identity until it has read the stored one.
+TEST_F(MembershipTest, ANewNodeLearnsThatAnIdentityWasOutdated) {
+  nodes_[1].cluster = kProduction;
+  nodes_[1].identity = nodes_[2].identity = "staging";
+  Start(1, {});
+  executor_.RunFor(kSecond / 1000);
+  nodes_[1].identity = "production";
+  const auto staging = Start(2, {"10.0.0.1:8401"});
+  executor_.RunFor(60 * kSecond);
+  EXPECT_THAT(staging->JoinCandidates(), ElementsAre("10.0.0.1:8400"));
+  EXPECT_THAT(Alive(*staging), ElementsAre("n2"));
+}
+
 TEST_F(MembershipTest, AMemberLearnsThatItsJoinAddressBelongsToAnotherCluster) {
   nodes_[1].cluster = kProduction;
   nodes_[2].cluster = kStaging;
