@@ -71,8 +71,8 @@ function showWarning(text) {
 
 /** Asks for the busiest clients that match the form, and shows them. */
 export async function loadClients() {
-  const { rows, field, text, zone } = formById("clients-form").elements;
-  const filter = text.value.trim() === "" ? {} : { [field.value]: text.value.trim() };
+  const { rows, field, wanted, zone } = formById("clients-form").elements;
+  const filter = wanted.value.trim() === "" ? {} : { [field.value]: wanted.value.trim() };
   const shown = rows.value;
   const question = ++questions;
   const response = await call("cairn.v1.Admin/ListClients", {
