@@ -92,7 +92,7 @@ TEST(RecordFilterTest, FindsTextThatJsonHasEscaped) {
     EXPECT_TRUE(Of(text).Matches(Valued(json))) << text;
     EXPECT_TRUE(Of(text).MayMatch("\\" + json)) << text;
   }
-  for (const char* text : {"Muller", "\"b\":\"A", "\"b\":\"\\A"}) {
+  for (const char* text : {"Muller", R"("b":"A)", R"("b":"\A)"}) {
     EXPECT_FALSE(Of(text).Matches(Valued(json))) << text;
   }
   EXPECT_FALSE(Of("absent").MayMatch("a length of \\\x02 and \\n"));

@@ -48,7 +48,7 @@ class ClientIdentity final : public operations::Guard {
   }
   // The same client, whose permitted topics and groups are noted in `activity`.
   ClientIdentity WithActivity(port::ClientActivity activity) const {
-    return ClientIdentity(guards_, caller_, std::move(activity));
+    return {guards_, caller_, std::move(activity)};
   }
   // Whether nobody knows yet who it is, and it has to say so before it asks for anything.
   bool has_to_log_in() const { return guards_.logins != nullptr && caller_.subject.empty(); }

@@ -39,7 +39,9 @@ class CommitNoise {
     if (!IsNoisy(now_ns) || !is_comparable || last.median_ns > 2 * peak_ns_) return 1;
 
     int windows = 1;
-    for (double chance = share_; chance > kErrorChance && windows < kMaxWindows; chance *= share_) {
+    double chance = share_;
+    while (chance > kErrorChance && windows < kMaxWindows) {
+      chance *= share_;
       ++windows;
     }
     return windows;

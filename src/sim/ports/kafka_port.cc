@@ -109,9 +109,9 @@ void KafkaPort::ServeOn(kafka_rpc::Connections& connections,
               client = std::make_unique<SocketOnLoop>(std::move(socket), loop_),
               first = std::move(received)]() mutable {
     const std::string address = client->peer_address();
-    auto identity =
+    const auto identity =
         kafka_rpc::ClientIdentity(guards, address).WithUser(address.substr(0, address.find(':')));
-    connections.Serve(std::move(client), std::move(identity), std::move(first), nullptr, opened_ns);
+    connections.Serve(std::move(client), identity, std::move(first), nullptr, opened_ns);
   });
 }
 
