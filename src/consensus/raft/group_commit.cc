@@ -308,6 +308,7 @@ void GroupCommit::ScheduleTick() {
   tick_timer_ = loop_.PostAfter(log::LogSyncer::kTickMs * 1'000'000, [this] {
     disk_.Post([this] {
       log::LogSyncer::LogList logs = syncer_.Tick();
+      NoteProgress();
       loop_.Relay([this, due = std::move(logs), again = syncer_.needs_ticks()] {
         tick_timer_ = 0;
         CheckpointDue(due);
@@ -349,6 +350,7 @@ void GroupCommit::ForgetCheckpointed() {
   disk_.Post([this, logs = std::exchange(checkpointed_, {}),
               released = std::exchange(released_, {})]() mutable {
     syncer_.Forget(logs);
+    NoteProgress();
     loop_.Post([this, forgotten = std::move(logs), callbacks = std::move(released)]() mutable {
       unfinished_ -= std::exchange(forgotten, {}).size();
       for (auto& callback : callbacks) callback();

@@ -8,6 +8,12 @@
 #include "consensus/raft/raft_replica.h"
 
 namespace cairn::consensus {
+namespace {
+
+// A disk that makes progress may be late for so many of its peers' stalls.
+constexpr int64_t kStallsInARow = 3;
+
+}  // namespace
 
 SlowDiskWatch::Wait RaftReplica::DiskWait() const {
   if (core_->last_index() <= persisted_) return SlowDiskWatch::Wait::kNothing;
@@ -42,7 +48,9 @@ void RaftReplica::WatchOwnDisk() {
   const int64_t stalled_ms = now_ms - std::max(dependencies_.group_commit->progress_ms(*log_),
                                                slow_disk_.waits_since_ms().value_or(now_ms));
   if (stalled_ms < counters.cpu_delay.ExcusedMs(now_ms)) return;
-  const std::vector<NodeId> successors = BetterSuccessors(late_ms);
+  // Peers report single stalls, and a disk with the same jitter may have a few in a row.
+  const int64_t compared_ms = std::max(std::min(late_ms, stalled_ms), late_ms / kStallsInARow);
+  const std::vector<NodeId> successors = BetterSuccessors(compared_ms);
   if (successors.empty()) return;
 
   // The successors take turns. If one of them got all of this node's groups, it would be

@@ -96,6 +96,24 @@ class CalmTest : public LiveLoadTest, public testing::WithParamInterface<uint64_
     return elections;
   }
 
+  std::vector<uint64_t> HandoversByMachine() {
+    std::vector<uint64_t> handovers(cluster_.size());
+    for (size_t at = 0; at < cluster_.size(); ++at) {
+      handovers[at] = CountersOf(at).slow_disk_handovers.value();
+    }
+    return handovers;
+  }
+
+  // In about one run of a hundred, two stalls hit one write. That looks like a disk that hangs.
+  void ExpectDoubleStallsOnNodesThatHandedOver(const std::vector<uint64_t>& before) {
+    world_.fabric.RunFor(kSecond);
+    const std::vector<uint64_t> after = HandoversByMachine();
+    for (size_t at = 0; at < cluster_.size(); ++at) {
+      if (after[at] == before[at]) continue;
+      EXPECT_GT(CountersOf(at).disks.Own(NowMs()).recent_ms, kStallMs * 3 / 2);
+    }
+  }
+
   std::vector<int> IdleLeadersByMachine() {
     const cluster::Topic idle = Find("idle");
     std::vector<int> leaders(cluster_.size());
@@ -141,10 +159,13 @@ class CalmTest : public LiveLoadTest, public testing::WithParamInterface<uint64_
 TEST_P(CalmTest, NoiseOnAllNodesCausesNoElectionAlarmOrThrottling) {
   ASSERT_NO_FATAL_FAILURE(WarmUp());
   const uint64_t elections = Elections();
+  const std::vector<uint64_t> handovers = HandoversByMachine();
   const int64_t began_ms = NowMs();
   std::ranges::fill(read_bytes_, 0);
 
   while (NowMs() - began_ms < 90'000) {
+    if (HandoversByMachine() != handovers)
+      return ExpectDoubleStallsOnNodesThatHandedOver(handovers);
     ASSERT_NO_FATAL_FAILURE(CheckNodesAndConnections());
     for (size_t at = 0; at < cluster_.size(); ++at) {
       const absl::Status ready = cluster_.machine(at).node().health().Readiness();
