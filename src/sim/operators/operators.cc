@@ -92,7 +92,7 @@ void Operators::LookAfterEnded() {
   for (const size_t i : cluster_.InService()) {
     Machine& machine = cluster_.machine(i);
     if (machine.ended() == cluster::NodeEnd::kOtherCluster) machine.Retire();
-    if (!machine.works() || !cluster_.Belongs(machine)) continue;
+    if (!machine.works()) continue;
     if (faults_.healed() && IsStranded(machine)) {
       world_.Note(machine.name() + " restarts with the current addresses");
       machine.Crash(false);
@@ -100,6 +100,7 @@ void Operators::LookAfterEnded() {
       machine.Boot();
       continue;
     }
+    if (!cluster_.Belongs(machine)) continue;
     if (machine.node().id().value() != 0) lost_.erase(i);
     const auto* info = view->metadata.FindNode(machine.node().id());
     if (info == nullptr || info->is_member()) continue;
@@ -189,7 +190,9 @@ void Operators::TellWhereOthersAre(size_t number) {
 // hears of the new addresses through gossip, which is not simulated.
 bool Operators::IsStranded(const Machine& machine) const {
   const std::vector<std::string>& addresses = machine.join_addresses();
-  if (addresses.empty() || machine.node().controller_replica() != nullptr) return false;
+  const bool has_joined =
+      cluster_.Belongs(machine) && machine.node().controller_replica() != nullptr;
+  if (addresses.empty() || has_joined) return false;
   return std::ranges::none_of(cluster_.InService(), [&](size_t other) {
     return std::ranges::count(addresses, cluster_.machine(other).address()) > 0;
   });
