@@ -57,7 +57,7 @@ void DiskWatch::Set(absl::Status status) {
 }
 
 int64_t DiskWatch::HangsAfter() const {
-  const int64_t peers_s = dependencies_.disks->BestRecentMs(NowMs()) / 1'000;
+  const int64_t peers_s = dependencies_.disks->BestPeerStallMs(NowMs()) / 1'000;
   return std::min<int64_t>(kHangsAfter + 2 * peers_s, kAlwaysHangsAfter);
 }
 
@@ -68,6 +68,8 @@ void DiskWatch::Poll() {
       finished_ = finished;
       looks_ = 0;
     }
+    // The peers' test writes may be pending, too. The first look can come at any moment.
+    dependencies_.disks->NoteWait((looks_ - 1) * int64_t{1'000}, NowMs());
     if (looks_ < HangsAfter()) return;
     return Set(absl::UnavailableError(
         base::StrCat("its disk hangs: a small write has been pending for ", looks_, " s")));
@@ -106,7 +108,7 @@ void DiskWatch::OnProbed(const absl::Status& status, int64_t took_ms, DiskState 
   probing_ = false;
   looks_ = 0;
   if (status.ok()) {
-    dependencies_.disks->NoteProbe(took_ms, NowMs());
+    dependencies_.disks->NoteWait(took_ms, NowMs());
     // On a node that lacks CPU, the time says nothing about the disk.
     if (!dependencies_.cpu_delay->IsStarved(NowMs())) sync_ms_.push_back(took_ms);
   }

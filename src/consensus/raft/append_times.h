@@ -14,10 +14,12 @@ inline constexpr int64_t kInSyncMs = 2'000;
 
 class AppendTimes {
  public:
-  // The entries from `first` on were appended now, in place of any earlier ones there.
-  void Note(Index first, int64_t now_ms) {
+  // The entries from `first` on were appended now, in place of any earlier ones there. Times are
+  // kept for `excused_ms` longer than kInSyncMs.
+  void Note(Index first, int64_t now_ms, int64_t excused_ms = 0) {
     while (!marks_.empty() && marks_.back().first >= first) marks_.pop_back();
-    while (!marks_.empty() && now_ms - marks_.front().at_ms >= kInSyncMs) marks_.pop_front();
+    const int64_t expired_ms = now_ms - kInSyncMs - excused_ms;
+    while (!marks_.empty() && marks_.front().at_ms <= expired_ms) marks_.pop_front();
     if (marks_.empty() || now_ms - marks_.back().at_ms >= kResolutionMs) {
       marks_.push_back({first, now_ms});
     }
@@ -34,7 +36,7 @@ class AppendTimes {
   void Clear() { marks_.clear(); }
 
  private:
-  // Bounds the marks to twenty.
+  // Bounds the marks to twenty, unless a longer lag is excused.
   static constexpr int64_t kResolutionMs = 100;
 
   struct Mark {

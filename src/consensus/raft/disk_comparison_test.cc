@@ -65,12 +65,49 @@ TEST_F(DiskComparisonTest, AnOldIncidentExcusesLittleAndIsForgotten) {
   Stall(other_, 1, 20'000, 20'000);
   Report();
   EXPECT_FALSE(own_.IsBetter(kOther, 20'000, now_ms_));
-  EXPECT_EQ(own_.BestRecentMs(now_ms_), 20'000);
+  EXPECT_EQ(own_.BestPeerStallMs(now_ms_), 20'000);
 
   now_ms_ += 30'000;
   Report();
   EXPECT_TRUE(own_.IsBetter(kOther, 1'600, now_ms_));
   EXPECT_EQ(other_.Own(now_ms_ + 600'000), DiskStalls());
+}
+
+TEST_F(DiskComparisonTest, StallsOfSecondsAreUsualOnceTheyRecurOnThisDiskToo) {
+  Stall(other_, 1, 2'500, 10'000);
+  Stall(own_, 5, 2'500, 2'500);
+  now_ms_ += 30'000;
+  Report();
+  EXPECT_TRUE(own_.IsBetter(kOther, 2'500, now_ms_)) << "that was one incident";
+  EXPECT_EQ(own_.BestPeerStallMs(now_ms_), 0);
+
+  Stall(own_, 1, 2'500, 10'000);
+  now_ms_ += 30'000;
+  Report();
+  EXPECT_FALSE(own_.IsBetter(kOther, 2'500, now_ms_));
+  EXPECT_TRUE(own_.IsBetter(kOther, 4'000, now_ms_));
+  EXPECT_EQ(own_.BestPeerStallMs(now_ms_), 2'500);
+}
+
+TEST_F(DiskComparisonTest, AStallIsReportedWhileItLasts) {
+  other_.NoteWait(4'000, now_ms_);
+  Report();
+  EXPECT_EQ(own_.BestPeerStallMs(now_ms_), 4'000);
+}
+
+TEST_F(DiskComparisonTest, LagIsExcusedOnlyIfEveryDiskStalls) {
+  constexpr NodeId kThird{3};
+  Stall(other_, 1, 3'000, 3'000);
+  Report();
+  EXPECT_EQ(own_.ExcusedLagMs(kOther, now_ms_), 0);
+
+  own_.NoteWait(3'000, now_ms_);
+  EXPECT_EQ(own_.ExcusedLagMs(kOther, now_ms_), 9'000);
+  EXPECT_EQ(own_.max_excused_lag_ms(), 9'000);
+
+  own_.NotePeer(kThird, {}, now_ms_);
+  EXPECT_EQ(own_.ExcusedLagMs(kOther, now_ms_), 0);
+  EXPECT_EQ(own_.ExcusedLagMs(kThird, now_ms_), 0);
 }
 
 TEST_F(DiskComparisonTest, AStallThatSeveralShardsSeeCountsOnce) {

@@ -392,7 +392,7 @@ void RaftReplica::NoteStored(StoreEntries& store) {
     if (first < next_offset_) owner_.OnTruncated(first);
     traces_.OnTruncated(store.first);
   }
-  append_times_.Note(store.first, NowMs());
+  append_times_.Note(store.first, NowMs(), dependencies_.counters->disks.max_excused_lag_ms());
   for (log::Entry& entry : store.entries) {
     if (!leading) dependencies_.counters->followed_entry_bytes.Add(entry.size_bytes());
     if (store.made_here) {

@@ -46,7 +46,12 @@ FollowerSync RaftReplica::SyncOf(NodeId node) const {
   const auto outbox = outboxes_.find(node);
   const bool asked = outbox != outboxes_.end();
   if (asked && SilentMs(node, *outbox->second) >= kInSyncMs) return FollowerSync::kBehind;
-  if (*match >= append_times_.DueIndex(core_->last_index(), NowMs())) return FollowerSync::kInSync;
+
+  const int64_t now_ms = NowMs();
+  const Index last = core_->last_index();
+  if (*match >= append_times_.DueIndex(last, now_ms)) return FollowerSync::kInSync;
+  const int64_t excused_ms = dependencies_.counters->disks.ExcusedLagMs(node, now_ms);
+  if (*match >= append_times_.DueIndex(last, now_ms - excused_ms)) return FollowerSync::kInSync;
   return asked && outbox->second->has_answered() ? FollowerSync::kBehind : FollowerSync::kUnknown;
 }
 

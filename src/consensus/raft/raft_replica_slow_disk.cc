@@ -28,10 +28,16 @@ SlowDiskWatch::Wait RaftReplica::DiskWait() const {
 void RaftReplica::CreditDisk() {
   const int64_t progress_ms = dependencies_.group_commit->progress_ms(*log_);
   const int64_t now_ms = NowMs();
+  const int64_t stalled_ms =
+      now_ms - std::max(progress_ms, slow_disk_.waits_since_ms().value_or(now_ms));
+
+  int64_t peer_stall_ms = 0;
   // This spares the usual message the lock of the comparison.
-  const bool is_slow =
-      slow_disk_.waits_since_ms() && now_ms - progress_ms >= DiskComparison::kStallMs;
-  const int64_t peer_stall_ms = is_slow ? dependencies_.counters->disks.BestRecentMs(now_ms) : 0;
+  if (stalled_ms >= DiskComparison::kStallMs) {
+    DiskComparison& disks = dependencies_.counters->disks;
+    disks.NoteWait(stalled_ms, now_ms);
+    peer_stall_ms = disks.BestPeerStallMs(now_ms);
+  }
   core_->OnDiskProgress(slow_disk_.StallStartMs(progress_ms, peer_stall_ms, now_ms));
 }
 

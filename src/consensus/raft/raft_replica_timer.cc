@@ -58,7 +58,7 @@ int64_t RaftReplica::ElectionTimeoutMs() const {
   // A follower may find a faster leader, but no election is faster than a majority.
   if (leader.value() != 0) return timeout_ms;
   const bool leads = core_->state() == RaftState::kLeader;
-  const int64_t stall_ms = leads ? 0 : dependencies_.counters->disks.BestRecentMs(NowMs());
+  const int64_t stall_ms = leads ? 0 : dependencies_.counters->disks.BestPeerStallMs(NowMs());
   const int64_t vote_ms = std::min(kSyncsPerVote * stall_ms, kMaxVoteWaitMs);
   return std::max({timeout_ms, kDelaysPerTimeout * QuorumDelayMs(), vote_ms});
 }

@@ -26,6 +26,20 @@ class SlowDiskTest : public LiveLoadTest {
     return elections;
   }
 
+  void StallAllDisks(uint64_t one_in, int64_t duration_ms) {
+    for (size_t at = 0; at < cluster_.size(); ++at) {
+      cluster_.machine(at).SetDiskStalls({.one_in = one_in, .duration_ns = duration_ms * kMs});
+    }
+  }
+
+  void ExpectOpenReplicasAndWorkingDisks() {
+    for (size_t at = 0; at < cluster_.size(); ++at) {
+      for (const auto& replica : cluster_.machine(at).Replicas()) ASSERT_FALSE(replica->closed());
+      const absl::Status disk = cluster_.machine(at).node().health().Health().disk;
+      ASSERT_TRUE(disk.ok()) << disk;
+    }
+  }
+
   Waits undisturbed_;
 };
 
@@ -87,6 +101,43 @@ TEST_F(SlowDiskTest, ReplicasStayOpenAndAcknowledgeWhenAllSyncsTakeSeconds) {
     }
     // Here every task of a disk's threads takes that long, also those of checkpoints.
     EXPECT_LT(Measure(20 * kSecond).longest_ms, 20 * sync_ms);
+  }
+  EXPECT_EQ(Elections(), elections);
+}
+
+TEST_F(SlowDiskTest, NoDiskIsTakenForHungWhenAllSyncsSuddenlyTakeSeconds) {
+  produce_every_ms_ = 50;
+  const uint64_t elections = Elections();
+  StallAllDisks(1, 7'000);
+  for (int second = 0; second < 60; ++second) {
+    world_.fabric.RunFor(kSecond);
+    ASSERT_NO_FATAL_FAILURE(ExpectOpenReplicasAndWorkingDisks()) << second;
+  }
+  EXPECT_EQ(Elections(), elections);
+}
+
+TEST_F(SlowDiskTest, ASlowerDiskKeepsItsReplicasWhenAllSyncsBeginToTakeSeconds) {
+  produce_every_ms_ = 50;
+  cluster_.machine(1).SetDiskStalls({.one_in = 1, .duration_ns = 400 * kMs});
+  world_.fabric.RunFor(20 * kSecond);
+
+  StallAllDisks(1, 3'000);
+  for (int step = 0; step < 200; ++step) {
+    world_.fabric.RunFor(100 * kMs);
+    ASSERT_NO_FATAL_FAILURE(ExpectOpenReplicasAndWorkingDisks()) << step;
+  }
+}
+
+TEST_F(SlowDiskTest, RecurringStallsOfSecondsOnAllDisksMoveNoLeaderAndFailNoHealthCheck) {
+  produce_every_ms_ = 20;
+  StallAllDisks(1'000, 2'500);
+  world_.fabric.RunFor(150 * kSecond);
+
+  const uint64_t elections = Elections();
+  for (int second = 0; second < 90; ++second) {
+    world_.fabric.RunFor(kSecond);
+    ASSERT_NO_FATAL_FAILURE(ExpectOpenReplicasAndWorkingDisks()) << second;
+    ASSERT_EQ(WhatIsSaidBy(static_cast<size_t>(second % 3)), "said:\n") << second;
   }
   EXPECT_EQ(Elections(), elections);
 }
