@@ -5,8 +5,8 @@
 namespace cairn::consensus {
 namespace {
 
-// Entries from the archive arrive in larger messages.
-constexpr uint64_t kBacklogStepBytes = 512 << 10;
+// Commits wait behind a whole step, so a message is written in several.
+constexpr uint64_t kBacklogStepBytes = 128 << 10;
 
 }  // namespace
 
