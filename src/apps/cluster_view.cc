@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "apps/client_list.h"
+#include "apps/admin/client_list.h"
 #include "base/strings.h"
 
 namespace cairn::apps {

@@ -8,10 +8,10 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "apps/new_password.h"
-#include "apps/number_flag.h"
+#include "apps/access/new_password.h"
+#include "apps/flags/number_flag.h"
+#include "apps/flags/token_source.h"
 #include "apps/report.h"
-#include "apps/token_source.h"
 #include "apps/usage.h"
 #include "base/json.h"
 #include "base/status_macros.h"

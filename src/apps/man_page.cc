@@ -1,8 +1,8 @@
 #include <CLI/CLI.hpp>
 #include <string_view>
 
+#include "apps/help/option_text.h"
 #include "apps/manual.h"
-#include "apps/option_text.h"
 #include "apps/usage.h"
 
 namespace cairn::apps {

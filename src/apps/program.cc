@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "apps/command.h"
-#include "apps/option_text.h"
-#include "apps/profiles.h"
-#include "apps/safe_output.h"
-#include "apps/spellings.h"
+#include "apps/flags/profiles.h"
+#include "apps/flags/spellings.h"
+#include "apps/help/option_text.h"
+#include "apps/output/safe_output.h"
 #include "apps/usage.h"
 #include "base/malloc_tuning.h"
 #include "otel/grpc_log.h"

@@ -22,11 +22,11 @@ void AddTransactionCommand(CLI::App& app, Chosen& chosen);
 void AddClusterCommand(CLI::App& app, Chosen& chosen);
 // The gossip subcommands of `cairn cluster`.
 void AddGossipCommands(CLI::App& cluster, Chosen& chosen);
-// `cairn cluster recover`, which needs no server.
 void AddMayStopCommand(CLI::App& cluster, Chosen& chosen);
 void AddDrainCommand(CLI::App& cluster, Chosen& chosen);
 void AddTopicVerifyCommand(CLI::App& topic, Chosen& chosen);
 void AddAcceptLossCommand(CLI::App& cluster, Chosen& chosen);
+// `cairn cluster recover`, which needs no server.
 void AddRecoverCommand(CLI::App& cluster, Chosen& chosen);
 void AddBackupCommand(CLI::App& app, Chosen& chosen);
 void AddRestoreCommand(CLI::App& app, Chosen& chosen);

@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_join.h"
 #include "apps/command.h"
+#include "apps/flags/spellings.h"
 #include "apps/manual.h"
-#include "apps/spellings.h"
 #include "apps/usage.h"
 
 namespace cairn::apps {

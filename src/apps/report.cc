@@ -120,7 +120,7 @@ void Progress::Show(const std::string& text) {
 std::string Printable(std::string_view text) { return base::Printable(text); }
 
 std::string OneLine(std::string_view text) {
-  return absl::StrReplaceAll(base::WithoutSteering(text), {{"\n", "\\n"}});
+  return absl::StrReplaceAll(base::EscapeControlCharacters(text), {{"\n", "\\n"}});
 }
 
 }  // namespace cairn::apps

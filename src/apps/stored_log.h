@@ -9,7 +9,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "apps/journal_overlay.h"
+#include "apps/storage/journal_overlay.h"
 #include "env/file_system.h"
 #include "log/log_start.h"
 #include "log/store_header.h"

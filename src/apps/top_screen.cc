@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "apps/client_list.h"
-#include "apps/node_names.h"
+#include "apps/admin/client_list.h"
+#include "apps/admin/node_names.h"
 #include "apps/report.h"
 #include "base/strings.h"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "apps/command.h"
+#include "apps/flags/spellings.h"
 #include "apps/report.h"
-#include "apps/spellings.h"
 #include "base/nearest_name.h"
 #include "base/strings.h"
 

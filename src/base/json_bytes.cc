@@ -71,7 +71,7 @@ bool AppendUtf8(std::string_view bytes, std::string& out) {
       run = i + 1;
     } else if (SteeringSize(bytes.substr(i)) > 0) {
       out.append(bytes.substr(run, i - run));
-      out += WithoutSteering(bytes.substr(i, length));
+      out += EscapeControlCharacters(bytes.substr(i, length));
       run = i + length;
     }
     i += length;

@@ -84,6 +84,8 @@ size_t SteeringSize(std::string_view text) {
 }
 
 std::string Printable(std::string_view text) { return Escape(text, /*one_line=*/true); }
-std::string WithoutSteering(std::string_view text) { return Escape(text, /*one_line=*/false); }
+std::string EscapeControlCharacters(std::string_view text) {
+  return Escape(text, /*one_line=*/false);
+}
 
 }  // namespace cairn::base

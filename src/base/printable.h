@@ -13,11 +13,12 @@ std::string Printable(std::string_view text);
 
 // `text` of several lines that may hold such characters of others: the same escapes, but '\n', '\t'
 // and backslashes stay. JSON stays the same JSON.
-std::string WithoutSteering(std::string_view text);
+std::string EscapeControlCharacters(std::string_view text);
 
 // True for UTF-8 without control characters and marks of direction.
 inline bool IsPlainLine(std::string_view text) {
-  return text.find_first_of("\n\t") == std::string_view::npos && WithoutSteering(text) == text;
+  return text.find_first_of("\n\t") == std::string_view::npos &&
+         EscapeControlCharacters(text) == text;
 }
 
 // The size of the character at the beginning of `text`, which is not empty, when it is one of C1 or

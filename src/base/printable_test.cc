@@ -9,7 +9,7 @@ TEST(PrintableTest, LeavesTextAsPeopleReadIt) {
   for (const char* text : {"", "group 1", "K\xc3\xb6ln", "it's \"it\"", "\xe2\x82\xac 5",
                            "\xd8\xa7\xd9\x84", "\xf0\x9f\x98\x80"}) {
     EXPECT_EQ(Printable(text), text);
-    EXPECT_EQ(WithoutSteering(text), text);
+    EXPECT_EQ(EscapeControlCharacters(text), text);
   }
 }
 
@@ -26,8 +26,9 @@ TEST(PrintableTest, EscapesWhatSteersATerminal) {
 }
 
 TEST(PrintableTest, LinesStayLinesAndJsonTheSameJson) {
-  EXPECT_EQ(WithoutSteering("a\n\tb\\n\x1b[0m"), "a\n\tb\\n\\u001b[0m");
-  EXPECT_EQ(WithoutSteering("{\"a\":\"\\u001b\xc2\x9b\x7f\"}"), R"({"a":"\u001b\u009b\u007f"})");
+  EXPECT_EQ(EscapeControlCharacters("a\n\tb\\n\x1b[0m"), "a\n\tb\\n\\u001b[0m");
+  EXPECT_EQ(EscapeControlCharacters("{\"a\":\"\\u001b\xc2\x9b\x7f\"}"),
+            R"({"a":"\u001b\u009b\u007f"})");
 }
 
 }  // namespace

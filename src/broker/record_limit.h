@@ -5,8 +5,8 @@
 #include <optional>
 #include <string_view>
 
+#include "broker/stored_kafka_configs.h"
 #include "broker/topic.h"
-#include "broker/topic_config_table.h"
 
 namespace cairn::broker {
 

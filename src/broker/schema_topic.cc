@@ -6,7 +6,7 @@
 #include "base/error_info.h"
 #include "base/items.h"
 #include "base/strings.h"
-#include "broker/topic_config_table.h"
+#include "broker/stored_kafka_configs.h"
 
 namespace cairn::broker {
 namespace {

@@ -8,7 +8,7 @@
 #include "base/strings.h"
 #include "broker/batch_rules.h"
 #include "broker/restore_hold.h"
-#include "broker/topic_config_table.h"
+#include "broker/stored_kafka_configs.h"
 #include "broker/topic_setting_table.h"
 
 namespace cairn::broker {

@@ -1,7 +1,7 @@
 // The settings of topics under their Kafka names.
 //
 // Those that cairn has natively are the rows of broker/topic_setting_table.h. The others are in
-// topic_config_table.h. Every value reads back as it was written.
+// stored_kafka_configs.h. Every value reads back as it was written.
 #pragma once
 
 #include <cstdint>

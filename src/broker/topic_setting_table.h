@@ -20,8 +20,8 @@ namespace cairn::broker {
 
 enum class SettingUnit : uint8_t { kBytes, kMilliseconds, kPolicy };
 
-// The first feature level (cluster/plan/features.h) that knows a setting. There is no default, so
-// that a row cannot leave it out.
+// The first feature level (cluster/plan/commands/features.h) that knows a setting. There is no
+// default, so that a row cannot leave it out.
 struct SinceLevel {
   constexpr explicit SinceLevel(int32_t first) : level(first) {}
   int32_t level;

@@ -13,12 +13,12 @@
 #include "base/strings.h"
 #include "cairn/admin.h"
 #include "cairn/v1/transactions.pb.h"
-#include "client/bell.h"
 #include "client/callback.h"
 #include "client/group_positions.h"
 #include "client/membership.h"
 #include "client/partition_reader.h"
 #include "client/topic_ranges.h"
+#include "client/wakeup.h"
 
 namespace cairn {
 namespace {
@@ -42,7 +42,7 @@ class GroupConsumer::Impl final : public client::GroupPositions {
         options_(std::move(options)),
         first_topics_(std::move(topics)),
         next_commit_(Clock::now() + milliseconds(options_.auto_commit_ms)),
-        membership_(client_, options_, [this] { bell_.Ring(); }) {}
+        membership_(client_, options_, [this] { wakeup_.Signal(); }) {}
 
   Result Next(GroupRecord& record, int64_t timeout_ms) {
     Done();
@@ -53,7 +53,7 @@ class GroupConsumer::Impl final : public client::GroupPositions {
     const auto deadline =
         timeout_ms < 0 ? Clock::time_point::max() : Clock::now() + milliseconds(timeout_ms);
     while (status_.ok()) {
-      const uint64_t rings = bell_.rings();
+      const uint64_t signals = wakeup_.signals();
       if (membership_.has_news()) HearNews();
       if (CommitIsDue()) CommitDone();
       if (!status_.ok()) break;
@@ -64,7 +64,7 @@ class GroupConsumer::Impl final : public client::GroupPositions {
         return Result::kEnd;
       }
       if (Clock::now() >= deadline) return Result::kTimeout;
-      bell_.Await(rings, std::min(deadline, NextLook()));
+      wakeup_.Await(signals, std::min(deadline, NextLook()));
     }
     return Result::kError;
   }
@@ -282,8 +282,8 @@ class GroupConsumer::Impl final : public client::GroupPositions {
       reading.done = range.high_watermark;
     }
     reading.begun = reading.done;
-    reading.reader = std::make_unique<PartitionReader>(client_, std::move(options),
-                                                       std::move(range), [this] { bell_.Ring(); });
+    reading.reader = std::make_unique<PartitionReader>(
+        client_, std::move(options), std::move(range), [this] { wakeup_.Signal(); });
     return reading;
   }
 
@@ -395,7 +395,7 @@ class GroupConsumer::Impl final : public client::GroupPositions {
   const std::shared_ptr<Client> client_;  // shared with the rest of the program
   const GroupConsumerOptions options_;
   const std::vector<TopicInfo> first_topics_;
-  client::Bell bell_;
+  client::Wakeup wakeup_;
   absl::Status status_;
   std::map<PartitionKey, Reading> readings_;
   bool is_assigned_ = false;    // readings_ are what the group gave
@@ -406,7 +406,7 @@ class GroupConsumer::Impl final : public client::GroupPositions {
   uint64_t last_offset_ = 0;
   bool lost_reads_ = false;  // a rebalance came before records that were read were committed
   Clock::time_point next_commit_;
-  client::Membership membership_;  // last: its thread rings the bell
+  client::Membership membership_;  // last: its thread signals `wakeup_`
 };
 
 namespace {

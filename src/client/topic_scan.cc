@@ -16,14 +16,14 @@ TopicScan::TopicScan(std::shared_ptr<Client> client, ConsumerOptions options,
 
   watcher_ = std::make_unique<TopicWatcher>(client_, options_, [this] {
     has_snapshot_ = true;
-    bell_.Ring();
+    wakeup_.Signal();
   });
 }
 
 TopicScan::Result TopicScan::Next(GroupRecord& record, int64_t timeout_ms) {
   // The clock and the bell are used only when there is no record, which keeps a record cheap.
-  std::optional<Bell::Clock::time_point> deadline;
-  uint64_t rings = 0;
+  std::optional<Wakeup::Clock::time_point> deadline;
+  uint64_t signals = 0;
   while (status_.ok()) {
     if (cancelled_) {
       status_ = absl::CancelledError("the reader was cancelled");
@@ -36,14 +36,14 @@ TopicScan::Result TopicScan::Next(GroupRecord& record, int64_t timeout_ms) {
     if (timeout_ms == 0) return Result::kTimeout;
 
     if (!deadline) {
-      deadline = timeout_ms < 0 ? Bell::Clock::time_point::max()
-                                : Bell::Clock::now() + std::chrono::milliseconds(timeout_ms);
-    } else if (Bell::Clock::now() >= *deadline) {
+      deadline = timeout_ms < 0 ? Wakeup::Clock::time_point::max()
+                                : Wakeup::Clock::now() + std::chrono::milliseconds(timeout_ms);
+    } else if (Wakeup::Clock::now() >= *deadline) {
       return Result::kTimeout;
     } else {
-      bell_.Await(rings, *deadline);
+      wakeup_.Await(signals, *deadline);
     }
-    rings = bell_.rings();
+    signals = wakeup_.signals();
   }
   return Result::kError;
 }
@@ -59,7 +59,7 @@ void TopicScan::Finish(int32_t partition) {
 
 void TopicScan::Cancel() {
   cancelled_ = true;
-  bell_.Ring();
+  wakeup_.Signal();
 }
 
 bool TopicScan::KeepsStream(size_t number) const {
@@ -131,7 +131,7 @@ void TopicScan::OpenDue() {
     options.stop_at_end = !KeepsStream(number);
     readers_.push_back({number, std::make_unique<PartitionReader>(client_, std::move(options),
                                                                   partition.start.range,
-                                                                  [this] { bell_.Ring(); })});
+                                                                  [this] { wakeup_.Signal(); })});
   }
 }
 
@@ -171,7 +171,7 @@ bool TopicScan::ReadAny(GroupRecord& record) {
         OpenDue();
         turn_ = 0;
         // A new reader may have taken the place of an old one that this round has not asked yet.
-        bell_.Ring();
+        wakeup_.Signal();
         break;
       case Result::kError:
         status_ = reading.reader->status();

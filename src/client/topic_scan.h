@@ -19,9 +19,9 @@
 #include "absl/status/status.h"
 #include "cairn/consumer.h"
 #include "cairn/record.h"
-#include "client/bell.h"
 #include "client/partition_reader.h"
 #include "client/topic_watcher.h"
+#include "client/wakeup.h"
 
 namespace cairn::client {
 
@@ -77,7 +77,7 @@ class TopicScan {
 
   const std::shared_ptr<Client> client_;  // shared with the rest of the program
   const ConsumerOptions options_;
-  Bell bell_;  // rung by the threads of the readers and of the watcher
+  Wakeup wakeup_;  // signalled by the threads of the readers and of the watcher
   std::atomic<bool> cancelled_ = false;
   std::atomic<bool> has_snapshot_ = false;
   absl::Status status_;

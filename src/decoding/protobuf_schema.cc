@@ -167,7 +167,7 @@ DecodedRecord ProtobufSchema::Decode(std::string_view bytes,
     result.note += base::StrCat(result.note.empty() ? "" : "; ",
                                 "a value of a well-known type has no exact JSON form");
   }
-  result.json = base::WithoutSteering(json.text());
+  result.json = base::EscapeControlCharacters(json.text());
   return result;
 }
 

@@ -21,7 +21,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
-#include "cluster/plan/group_settings.h"
+#include "cluster/plan/settings/group_settings.h"
 #include "env/random.h"
 #include "groups/any_group.h"
 #include "groups/group_records.h"

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "cluster/plan/group_settings.h"
+#include "cluster/plan/settings/group_settings.h"
 
 namespace cairn::groups {
 

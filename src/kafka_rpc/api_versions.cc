@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/served.h"
 

@@ -11,7 +11,7 @@
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "mirror/errors.h"
 
 namespace cairn::mirror {

@@ -7,7 +7,7 @@
 #include "broker/leader_racks.h"
 #include "broker/record_limit.h"
 #include "broker/restore_hold.h"
-#include "broker/topic_config_table.h"
+#include "broker/stored_kafka_configs.h"
 #include "broker/topic_configs.h"
 
 namespace cairn::mirror {

@@ -36,7 +36,7 @@ std::string JsonLine(const LogLine& line) {
   for (const LogField& field : line.fields) {
     json[std::string(field.name)] = std::visit(ToJson(), field.value);
   }
-  return base::WithoutSteering(base::DumpJson(json));
+  return base::EscapeControlCharacters(base::DumpJson(json));
 }
 
 struct ToText {

@@ -8,9 +8,9 @@
 
 #include "base/escaped_name.h"
 #include "base/status_macros.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
+#include "groups/share/call_with_retries.h"
 #include "groups/share/letter_author.h"
-#include "groups/share/patient_call.h"
 #include "groups/share/share_calls.h"
 #include "operations/catalog.h"
 
@@ -38,7 +38,7 @@ class GroupConfiguring : public std::enable_shared_from_this<GroupConfiguring> {
     const bool has_groups = view_->metadata.FindTopic(broker::kGroupsTopic.name) != nullptr;
     if (!has_groups || (!Sets(kQueueTopics) && !(DirectsLetters() && context_.guard.Identity())))
       return Authorize({});
-    CallPatiently(
+    CallWithRetries(
         coordinators_, groups::DescribeCall{group_},
         [self = shared_from_this(), this](const absl::StatusOr<groups::DescribeAnswer>& answer) {
           if (!answer.ok()) return done_(answer.status());
@@ -132,10 +132,10 @@ class GroupConfiguring : public std::enable_shared_from_this<GroupConfiguring> {
     if (absl::Status may = DirectsLetters() ? AuthorizeLetters(queue) : absl::OkStatus(); !may.ok())
       return done_(std::move(may));
     if (!Sets(kQueueTopics) || context_.commit.dry_run) return Commit();
-    CallPatiently(coordinators_, QueueControlCall{.group = group_, .user = context_.commit.user},
-                  [self = shared_from_this()](const auto& answer) {
-                    answer.ok() ? self->Commit() : self->done_(answer.status());
-                  });
+    CallWithRetries(coordinators_, QueueControlCall{.group = group_, .user = context_.commit.user},
+                    [self = shared_from_this()](const auto& answer) {
+                      answer.ok() ? self->Commit() : self->done_(answer.status());
+                    });
   }
 
   void Commit() {
@@ -149,7 +149,7 @@ class GroupConfiguring : public std::enable_shared_from_this<GroupConfiguring> {
     if (context_.commit.dry_run ||
         !(Sets(kQueueTopics) || Sets(kQueuePaused) || Changes(kQueuePaused)))
       return done_(absl::OkStatus());
-    CallPatiently(
+    CallWithRetries(
         coordinators_, QueueControlCall{group_, QueueControlCall::Action::kApplySettings},
         [self = shared_from_this()](const auto& answer) {
           self->done_(absl::IsNotFound(answer.status()) ? absl::OkStatus() : answer.status());

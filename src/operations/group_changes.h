@@ -3,7 +3,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "cluster/plan/group_settings.h"
+#include "cluster/plan/settings/group_settings.h"
 #include "groups/coordinators.h"
 #include "operations/context.h"
 

@@ -9,8 +9,8 @@
 #include "broker/restore_hold.h"
 #include "broker/restore_release.h"
 #include "broker/schema_topic.h"
+#include "broker/stored_kafka_configs.h"
 #include "broker/topic.h"
-#include "broker/topic_config_table.h"
 #include "broker/topic_setting_table.h"
 #include "restore/topic_settings.h"
 

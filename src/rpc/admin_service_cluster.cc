@@ -10,7 +10,7 @@
 #include "cluster/node/clock_service.h"
 #include "cluster/node/leadership.h"
 #include "cluster/node/reports.h"
-#include "cluster/plan/drain_warnings.h"
+#include "cluster/plan/health/drain_warnings.h"
 #include "cluster/replicas/verifier.h"
 #include "rpc/admin/describe_archive.h"
 #include "rpc/admin_service.h"

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "cluster/plan/placement.h"
-#include "cluster/plan/voter_notes.h"
+#include "cluster/plan/recovery/voter_notes.h"
 
 namespace cairn::rpc {
 namespace {

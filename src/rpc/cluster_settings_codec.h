@@ -3,7 +3,7 @@
 
 #include "absl/status/statusor.h"
 #include "cairn/v1/admin.pb.h"
-#include "cluster/plan/cluster_settings.h"
+#include "cluster/plan/settings/cluster_settings.h"
 
 namespace cairn::rpc {
 

@@ -6,7 +6,7 @@
 
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "broker/topic_config_table.h"
+#include "broker/stored_kafka_configs.h"
 #include "broker/topic_configs.h"
 #include "broker/topic_setting_table.h"
 #include "rpc/mirror_rules.h"

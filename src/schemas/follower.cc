@@ -6,7 +6,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/schema_topic.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "log/compression.h"
 #include "log/loss_gap.h"
 #include "log/records.h"

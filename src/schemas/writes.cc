@@ -4,7 +4,7 @@
 
 #include "base/error_info.h"
 #include "base/status_macros.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "log/records.h"
 #include "schemas/api/routes.h"
 #include "schemas/registry.h"

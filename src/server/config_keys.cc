@@ -10,7 +10,7 @@
 #include "base/shown_url.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "cluster/plan/cluster_identity.h"
+#include "cluster/plan/identity/cluster_identity.h"
 #include "gossip/wire/keyring.h"
 #include "otel/options.h"
 #include "server/server_config.h"

@@ -14,7 +14,7 @@
 #include "base/strings.h"
 #include "cloud/digest.h"
 #include "cluster/membership/gossip_files.h"
-#include "cluster/plan/stop_check.h"
+#include "cluster/plan/health/stop_check.h"
 #include "env/files.h"
 #include "env/host_port.h"
 #include "env/posix.h"

@@ -8,7 +8,7 @@
 
 #include "base/strings.h"
 #include "cluster/node/reports.h"
-#include "cluster/plan/stop_check.h"
+#include "cluster/plan/health/stop_check.h"
 #include "http/query.h"
 
 namespace cairn::server {

@@ -8,9 +8,9 @@
 #include "broker/batch_rules.h"
 #include "broker/record_limit.h"
 #include "broker/restore_hold.h"
-#include "broker/topic_config_table.h"
+#include "broker/stored_kafka_configs.h"
 #include "broker/topic_configs.h"
-#include "cluster/plan/group_settings.h"
+#include "cluster/plan/settings/group_settings.h"
 
 namespace cairn::state {
 

@@ -14,7 +14,7 @@
 
 #include "absl/status/status.h"
 #include "broker/topic.h"
-#include "cluster/plan/quota.h"
+#include "cluster/plan/settings/quota.h"
 #include "security/acl/acl_rule.h"
 #include "security/users/password.h"
 

@@ -55,7 +55,7 @@ TEST(DocumentTest, KeepsAnyNameAsText) {
     groups[name][{"t", 0}] = {1, name.substr(0, 100) + '\0'};
   }
   const std::string text = WriteDocument(document);
-  EXPECT_EQ(base::WithoutSteering(text), text);
+  EXPECT_EQ(base::EscapeControlCharacters(text), text);
   const auto read = ReadDocument(text, ConfigCheck::kValidate);
   ASSERT_TRUE(read.ok()) << read.status();
   EXPECT_TRUE(read->state == document.state) << WriteDocument(*read);

@@ -32,7 +32,7 @@ bool IsPlainWord(const std::string& text) {
 
 std::string Scalar(const std::string& text) {
   if (IsPlainWord(text)) return text;
-  return absl::StrReplaceAll(base::WithoutSteering(base::DumpJson(nlohmann::json(text))),
+  return absl::StrReplaceAll(base::EscapeControlCharacters(base::DumpJson(nlohmann::json(text))),
                              {{"\u2028", "\\u2028"},
                               {"\u2029", "\\u2029"},
                               {"\ufeff", "\\ufeff"},

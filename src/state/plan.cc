@@ -7,7 +7,7 @@
 #include "base/printable.h"
 #include "base/strings.h"
 #include "broker/schema_topic.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "security/users/user.h"
 
 namespace cairn::state {

@@ -9,8 +9,8 @@
 #include <variant>
 #include <vector>
 
-#include "cluster/plan/group_settings.h"
-#include "cluster/plan/tenant_commands.h"
+#include "cluster/plan/commands/tenant_commands.h"
+#include "cluster/plan/settings/group_settings.h"
 #include "state/cluster_state.h"
 
 namespace cairn::state {

@@ -7,7 +7,7 @@
 #include "base/json_bytes.h"
 #include "base/strings.h"
 #include "broker/internal_topic.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "groups/group_errors.h"
 
 namespace cairn::state {

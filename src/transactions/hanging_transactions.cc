@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/strings.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "groups/pending_transactions.h"
 
 namespace cairn::transactions {

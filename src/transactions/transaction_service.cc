@@ -7,7 +7,7 @@
 #include "base/escaped_name.h"
 #include "base/strings.h"
 #include "cluster/loss/loss_acceptance.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "groups/group_errors.h"
 #include "groups/groups_topic.h"
 #include "transactions/hanging_transactions.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "apps/command_result.h"
+#include "apps/output/command_result.h"
 #include "archive/topic_list.h"
 #include "cairn/admin.h"
 #include "env/object_store.h"

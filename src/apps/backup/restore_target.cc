@@ -5,13 +5,13 @@
 #include <utility>
 
 #include "absl/time/clock.h"
+#include "apps/admin/while_unavailable.h"
 #include "apps/backup/copy_partitions.h"
 #include "apps/backup/remote_partition.h"
 #include "apps/report.h"
 #include "apps/schema/registry_client.h"
 #include "apps/state/apply_plan.h"
 #include "apps/state/cairn_state.h"
-#include "apps/while_unavailable.h"
 #include "apps/workers.h"
 #include "base/status_macros.h"
 #include "env/posix.h"

@@ -8,9 +8,9 @@
 #include <thread>
 
 #include "absl/strings/str_join.h"
+#include "apps/admin/node_names.h"
 #include "apps/admin_command.h"
-#include "apps/interactive.h"
-#include "apps/node_names.h"
+#include "apps/output/interactive.h"
 #include "apps/program.h"
 #include "apps/report.h"
 #include "base/json.h"

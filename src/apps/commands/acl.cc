@@ -10,13 +10,13 @@
 #include <string>
 #include <vector>
 
-#include "apps/acl_rules.h"
+#include "apps/access/acl_rules.h"
+#include "apps/access/kafka_acls.h"
+#include "apps/access/policy_check.h"
 #include "apps/admin_command.h"
 #include "apps/command.h"
 #include "apps/commands/acl_rule_commands.h"
-#include "apps/kafka_acls.h"
-#include "apps/number_flag.h"
-#include "apps/policy_check.h"
+#include "apps/flags/number_flag.h"
 #include "apps/report.h"
 #include "base/json.h"
 #include "base/status_macros.h"

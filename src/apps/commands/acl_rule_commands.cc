@@ -7,10 +7,10 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "apps/acl_rules.h"
+#include "apps/access/acl_rules.h"
+#include "apps/access/remaining_access.h"
 #include "apps/admin_command.h"
-#include "apps/interactive.h"
-#include "apps/remaining_access.h"
+#include "apps/output/interactive.h"
 #include "apps/report.h"
 #include "apps/usage.h"
 #include "base/json.h"

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "apps/command.h"
-#include "apps/opened_store.h"
 #include "apps/report.h"
+#include "apps/storage/opened_store.h"
 #include "archive/store_check.h"
 #include "archive/tree_owner.h"
 #include "base/json.h"

@@ -13,7 +13,7 @@
 
 #include "apps/admin_command.h"
 #include "apps/command.h"
-#include "apps/number_flag.h"
+#include "apps/flags/number_flag.h"
 #include "apps/report.h"
 #include "base/json.h"
 #include "base/status_macros.h"

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "apps/command.h"
-#include "apps/interactive.h"
-#include "apps/opened_store.h"
+#include "apps/output/interactive.h"
 #include "apps/report.h"
+#include "apps/storage/opened_store.h"
 #include "archive/chain_start.h"
 #include "backup/object_sequence.h"
 #include "backup/store_verify.h"

@@ -13,7 +13,7 @@
 
 #include "apps/certificate_files.h"
 #include "apps/command.h"
-#include "apps/number_flag.h"
+#include "apps/flags/number_flag.h"
 #include "apps/setup/authorities.h"
 #include "base/json.h"
 #include "env/posix.h"

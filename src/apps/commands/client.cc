@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "apps/client_list.h"
+#include "apps/admin/client_list.h"
+#include "apps/admin/node_names.h"
 #include "apps/command.h"
-#include "apps/interactive.h"
-#include "apps/node_names.h"
-#include "apps/number_flag.h"
+#include "apps/flags/number_flag.h"
+#include "apps/output/interactive.h"
 #include "apps/program.h"
 #include "apps/report.h"
 #include "base/error_info.h"

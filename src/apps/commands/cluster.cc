@@ -8,17 +8,17 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "apps/admin/balance_text.h"
+#include "apps/admin/node_names.h"
+#include "apps/admin/why_text.h"
 #include "apps/admin_command.h"
-#include "apps/balance_text.h"
 #include "apps/cluster_json.h"
 #include "apps/command.h"
 #include "apps/commands/cluster_setup.h"
-#include "apps/interactive.h"
+#include "apps/flags/number_flag.h"
 #include "apps/mirror/standby_view.h"
-#include "apps/node_names.h"
-#include "apps/number_flag.h"
+#include "apps/output/interactive.h"
 #include "apps/report.h"
-#include "apps/why_text.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"

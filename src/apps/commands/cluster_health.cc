@@ -6,16 +6,16 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/time/clock.h"
+#include "apps/admin/file_findings.h"
 #include "apps/commands/cluster_setup.h"
-#include "apps/file_findings.h"
-#include "apps/interactive.h"
-#include "apps/number_flag.h"
+#include "apps/flags/number_flag.h"
+#include "apps/output/interactive.h"
 #include "apps/report.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cairn/admin.h"
-#include "cluster/plan/clock_judgement.h"
+#include "cluster/plan/health/clock_judgement.h"
 #include "telemetry/duties.h"
 
 namespace cairn::apps {

@@ -12,7 +12,7 @@
 
 #include "apps/certificate_files.h"
 #include "apps/commands/cluster_setup.h"
-#include "apps/profiles.h"
+#include "apps/flags/profiles.h"
 #include "apps/report.h"
 #include "apps/setup/cluster_directory.h"
 #include "apps/setup/node_address.h"

@@ -8,10 +8,10 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
-#include "apps/command_result.h"
 #include "apps/commands/cluster_setup.h"
-#include "apps/number_flag.h"
-#include "apps/profiles.h"
+#include "apps/flags/number_flag.h"
+#include "apps/flags/profiles.h"
+#include "apps/output/command_result.h"
 #include "apps/setup/authorities.h"
 #include "apps/setup/deployment.h"
 #include "apps/setup/gossip_key.h"

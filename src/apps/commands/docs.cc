@@ -7,7 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "apps/command.h"
-#include "apps/config_sections.h"
+#include "apps/help/config_sections.h"
 #include "apps/manual.h"
 #include "base/strings.h"
 #include "server/server_config.h"

@@ -14,7 +14,7 @@
 #include "absl/time/clock.h"
 #include "apps/admin_command.h"
 #include "apps/command.h"
-#include "apps/interactive.h"
+#include "apps/output/interactive.h"
 #include "apps/queues/queue_admin.h"
 #include "apps/records/start_position.h"
 #include "apps/report.h"

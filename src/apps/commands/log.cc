@@ -9,11 +9,11 @@
 #include <nlohmann/json.hpp>
 
 #include "apps/command.h"
-#include "apps/local_recovery.h"
 #include "apps/log_verify.h"
 #include "apps/records/output_writer.h"
 #include "apps/records/record_json.h"
 #include "apps/report.h"
+#include "apps/storage/local_recovery.h"
 #include "apps/stored_log.h"
 #include "base/json.h"
 #include "base/status_macros.h"

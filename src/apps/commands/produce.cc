@@ -14,15 +14,15 @@
 #include <vector>
 
 #include "apps/command.h"
-#include "apps/interactive.h"
+#include "apps/flags/number_flag.h"
+#include "apps/flags/separator_flag.h"
 #include "apps/interrupt.h"
-#include "apps/number_flag.h"
+#include "apps/output/interactive.h"
 #include "apps/records/input_ledger.h"
 #include "apps/records/produce_source.h"
 #include "apps/records/resume_advice.h"
 #include "apps/report.h"
 #include "apps/schema/record_encoder.h"
-#include "apps/separator_flag.h"
 #include "base/error_info.h"
 #include "base/json.h"
 #include "base/status_macros.h"

@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "apps/command.h"
-#include "apps/interactive.h"
-#include "apps/profiles.h"
+#include "apps/flags/profiles.h"
+#include "apps/output/interactive.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"

@@ -6,9 +6,9 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "apps/admin_command.h"
-#include "apps/command_result.h"
-#include "apps/interactive.h"
-#include "apps/number_flag.h"
+#include "apps/flags/number_flag.h"
+#include "apps/output/command_result.h"
+#include "apps/output/interactive.h"
 #include "apps/program.h"
 #include "apps/queues/queue_admin.h"
 #include "apps/records/start_position.h"
@@ -16,7 +16,7 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 
 namespace cairn::apps {
 namespace {

@@ -1,6 +1,6 @@
 // cairn quota: sets, removes and lists quotas.
 
-#include "cluster/plan/quota.h"
+#include "cluster/plan/settings/quota.h"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -15,8 +15,8 @@
 #include "absl/strings/str_format.h"
 #include "apps/admin_command.h"
 #include "apps/command.h"
-#include "apps/interactive.h"
-#include "apps/number_flag.h"
+#include "apps/flags/number_flag.h"
+#include "apps/output/interactive.h"
 #include "apps/report.h"
 #include "base/json.h"
 #include "base/status_macros.h"

@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "apps/command.h"
-#include "apps/local_recovery.h"
 #include "apps/report.h"
+#include "apps/storage/local_recovery.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "log/loss_gap.h"

@@ -9,8 +9,8 @@
 
 #include "absl/strings/numbers.h"
 #include "apps/command.h"
-#include "apps/command_result.h"
-#include "apps/interactive.h"
+#include "apps/output/command_result.h"
+#include "apps/output/interactive.h"
 #include "apps/report.h"
 #include "apps/schema/schema_import.h"
 #include "apps/schema/topic_review.h"
@@ -172,7 +172,7 @@ absl::Status PrintSchema(RegistryClient& registry, const SchemaFlags& flags) {
   if (PrintsToTerminal() && decoding::CheckSchemaJson(text).ok()) {
     text = base::DumpJson(base::ParseOrderedJson(text), {.indent = 2});
   }
-  flags.Print(found, base::WithoutSteering(text) + (text.ends_with('\n') ? "" : "\n"));
+  flags.Print(found, base::EscapeControlCharacters(text) + (text.ends_with('\n') ? "" : "\n"));
   return absl::OkStatus();
 }
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "apps/command.h"
-#include "apps/config_sections.h"
+#include "apps/help/config_sections.h"
 #include "base/status_macros.h"
 #include "server/run_server.h"
 #include "server/server_config.h"

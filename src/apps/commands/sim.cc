@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_format.h"
 #include "apps/command.h"
-#include "apps/number_flag.h"
+#include "apps/flags/number_flag.h"
 #include "sim/sim_run.h"
 
 namespace cairn::apps {

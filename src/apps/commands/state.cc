@@ -9,8 +9,8 @@
 #include <nlohmann/json.hpp>
 
 #include "apps/command.h"
-#include "apps/command_result.h"
-#include "apps/interactive.h"
+#include "apps/output/command_result.h"
+#include "apps/output/interactive.h"
 #include "apps/state/apply_plan.h"
 #include "apps/state/cairn_state.h"
 #include "apps/state/source_state.h"

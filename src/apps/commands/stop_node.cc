@@ -7,19 +7,19 @@
 #include <optional>
 #include <thread>
 
+#include "apps/admin/file_findings.h"
+#include "apps/admin/node_names.h"
+#include "apps/admin/stop_verdict.h"
 #include "apps/admin_command.h"
-#include "apps/file_findings.h"
-#include "apps/interactive.h"
-#include "apps/node_names.h"
-#include "apps/number_flag.h"
+#include "apps/flags/number_flag.h"
+#include "apps/output/interactive.h"
 #include "apps/program.h"
 #include "apps/report.h"
-#include "apps/stop_verdict.h"
 #include "base/error_info.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "cluster/plan/stop_check.h"
+#include "cluster/plan/health/stop_check.h"
 
 namespace cairn::apps {
 namespace {

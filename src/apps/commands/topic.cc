@@ -6,13 +6,13 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "apps/admin/node_names.h"
 #include "apps/admin_command.h"
 #include "apps/cluster_json.h"
 #include "apps/command.h"
-#include "apps/interactive.h"
+#include "apps/flags/number_flag.h"
 #include "apps/mirror/standby_view.h"
-#include "apps/node_names.h"
-#include "apps/number_flag.h"
+#include "apps/output/interactive.h"
 #include "apps/program.h"
 #include "apps/records/start_position.h"
 #include "apps/report.h"

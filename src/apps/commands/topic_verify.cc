@@ -9,16 +9,16 @@
 #include <string>
 #include <vector>
 
+#include "apps/admin/node_names.h"
 #include "apps/admin_command.h"
-#include "apps/node_names.h"
-#include "apps/number_flag.h"
+#include "apps/flags/number_flag.h"
 #include "apps/program.h"
 #include "apps/report.h"
 #include "base/error_info.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "cluster/plan/network_faults.h"
+#include "cluster/plan/health/network_faults.h"
 
 namespace cairn::apps {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "apps/admin_command.h"
-#include "apps/interactive.h"
-#include "apps/number_flag.h"
+#include "apps/flags/number_flag.h"
+#include "apps/output/interactive.h"
 #include "apps/program.h"
 #include "apps/report.h"
 #include "base/items.h"

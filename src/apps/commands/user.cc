@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "absl/strings/str_join.h"
+#include "apps/access/new_password.h"
+#include "apps/access/remaining_access.h"
 #include "apps/admin_command.h"
 #include "apps/command.h"
-#include "apps/interactive.h"
-#include "apps/new_password.h"
-#include "apps/remaining_access.h"
+#include "apps/output/interactive.h"
 #include "apps/report.h"
 #include "base/json.h"
 #include "base/printable.h"

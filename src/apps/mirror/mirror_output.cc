@@ -6,7 +6,7 @@
 #include <optional>
 #include <set>
 
-#include "apps/interactive.h"
+#include "apps/output/interactive.h"
 #include "apps/report.h"
 #include "base/escaped_name.h"
 #include "base/json.h"

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "apps/command.h"
-#include "apps/command_result.h"
+#include "apps/output/command_result.h"
 #include "broker/topic.h"
 #include "mirror/run_stats.h"
 #include "mirror/status.h"

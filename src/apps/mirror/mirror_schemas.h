@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "apps/command_result.h"
 #include "apps/mirror/source_schemas.h"
+#include "apps/output/command_result.h"
 #include "apps/schema/registry_client.h"
 #include "mirror/omissions.h"
 #include "mirror/topic_follower.h"

@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "apps/profiles.h"
+#include "apps/flags/profiles.h"
 #include "base/items.h"
 #include "base/status_macros.h"
 #include "base/strings.h"

@@ -9,9 +9,9 @@
 #include <map>
 #include <utility>
 
-#include "apps/consume_flags.h"
 #include "apps/interrupt.h"
 #include "apps/queues/job_command.h"
+#include "apps/records/consume_flags.h"
 #include "apps/records/output_writer.h"
 #include "apps/records/record_printer.h"
 #include "apps/report.h"

@@ -9,14 +9,14 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "apps/admin_command.h"
-#include "apps/interactive.h"
-#include "apps/number_flag.h"
+#include "apps/flags/number_flag.h"
+#include "apps/output/interactive.h"
 #include "apps/report.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "broker/topic_config_table.h"
-#include "cluster/plan/share_settings.h"
+#include "broker/stored_kafka_configs.h"
+#include "cluster/plan/settings/share_settings.h"
 
 namespace cairn::apps {
 

@@ -28,7 +28,7 @@ absl::Status SharedOutput::Write(std::string_view bytes) {
 
 absl::Status OutputBuffer::Flush() {
   if (text_.empty()) return absl::OkStatus();
-  if (output_.is_terminal()) text_ = base::WithoutSteering(text_);
+  if (output_.is_terminal()) text_ = base::EscapeControlCharacters(text_);
   const absl::Status status = output_.Write(text_);
   text_.clear();
   return status;

@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "absl/time/clock.h"
+#include "apps/admin/stop_verdict.h"
 #include "apps/setup/deploy_command.h"
 #include "apps/setup/gossip_key.h"
 #include "apps/setup/node_address.h"
 #include "apps/setup/node_state.h"
-#include "apps/stop_verdict.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 

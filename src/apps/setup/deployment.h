@@ -5,7 +5,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "apps/command_result.h"
+#include "apps/output/command_result.h"
 #include "apps/setup/cluster_directory.h"
 
 namespace cairn::apps {

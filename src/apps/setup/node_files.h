@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "apps/command_result.h"
+#include "apps/output/command_result.h"
 #include "apps/setup/authorities.h"
 #include "apps/setup/cluster_directory.h"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "apps/admin/while_unavailable.h"
 #include "apps/report.h"
-#include "apps/while_unavailable.h"
 #include "apps/workers.h"
 #include "base/escaped_name.h"
 #include "base/status_macros.h"

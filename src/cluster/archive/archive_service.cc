@@ -10,7 +10,7 @@
 #include "broker/producer_trail.h"
 #include "cluster/archive/archive_folder.h"
 #include "cluster/node/node.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "consensus/raft/raft_replica.h"
 #include "env/by_executor.h"
 #include "env/ownership.h"

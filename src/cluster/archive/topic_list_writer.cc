@@ -7,7 +7,7 @@
 #include "archive/deleted_topics.h"
 #include "archive/object_names.h"
 #include "broker/topic_setting_table.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "cluster/plan/metadata.h"
 
 namespace cairn::cluster {

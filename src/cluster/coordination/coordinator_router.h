@@ -19,7 +19,7 @@
 #include "broker/internal_topic.h"
 #include "broker/topic_setting_table.h"
 #include "cluster/node/node.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "env/scope.h"
 #include "kafka/error_code.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/status_macros.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "consensus/raft/raft_replica.h"
 #include "log/loss_gap.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/strings.h"
 #include "broker/internal_topic.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {

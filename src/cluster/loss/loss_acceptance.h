@@ -16,7 +16,7 @@
 #include "cluster/loss/loss_loader.h"
 #include "cluster/node/commands.h"
 #include "cluster/node/node_core.h"
-#include "cluster/plan/loss_plan.h"
+#include "cluster/plan/recovery/loss_plan.h"
 
 namespace cairn::cluster {
 

@@ -8,7 +8,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cluster/loss/loss_mark.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 
 namespace cairn::cluster {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "cluster/loss/loss_archive.h"
-#include "cluster/plan/loss_plan.h"
+#include "cluster/plan/recovery/loss_plan.h"
 
 namespace cairn::cluster {
 

@@ -7,7 +7,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "broker/transaction_states.h"
-#include "cluster/plan/loss_plan.h"
+#include "cluster/plan/recovery/loss_plan.h"
 #include "log/batch.h"
 
 namespace cairn::cluster {

@@ -6,7 +6,7 @@
 #include "base/error_info.h"
 #include "base/strings.h"
 #include "broker/schema_topic.h"
-#include "broker/topic_config_table.h"
+#include "broker/stored_kafka_configs.h"
 #include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {

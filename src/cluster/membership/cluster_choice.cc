@@ -1,6 +1,6 @@
 #include "cluster/membership/cluster_choice.h"
 
-#include "cluster/plan/cluster_identity.h"
+#include "cluster/plan/identity/cluster_identity.h"
 
 namespace cairn::cluster {
 

@@ -5,7 +5,7 @@
 
 #include "base/crc32c.h"
 #include "base/strings.h"
-#include "cluster/plan/cluster_identity.h"
+#include "cluster/plan/identity/cluster_identity.h"
 
 namespace cairn::cluster {
 namespace {

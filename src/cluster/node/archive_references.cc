@@ -8,7 +8,7 @@
 #include "cluster/archive/archive_folder.h"
 #include "cluster/archive/archive_reads.h"
 #include "cluster/peers/peer_calls.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "cluster/replicas/replication_steps.h"
 #include "consensus/peer/peer_codec.h"
 #include "consensus/raft/raft_replica.h"

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/strings.h"
-#include "cluster/plan/network_faults.h"
+#include "cluster/plan/commands/recovery_commands.h"
+#include "cluster/plan/health/network_faults.h"
 #include "cluster/plan/placement.h"
-#include "cluster/plan/recovery_commands.h"
 
 namespace cairn::cluster {
 namespace {

@@ -15,7 +15,7 @@
 #include "cluster/membership/joiner.h"
 #include "cluster/peers/greeter.h"
 #include "cluster/peers/peer_calls.h"
-#include "cluster/plan/cluster_identity.h"
+#include "cluster/plan/identity/cluster_identity.h"
 #include "cluster/plan/validate.h"
 #include "env/random_uuid.h"
 

@@ -2,7 +2,7 @@
 
 #include "base/error_info.h"
 #include "base/strings.h"
-#include "cluster/plan/node_argument.h"
+#include "cluster/plan/identity/node_argument.h"
 
 namespace cairn::cluster {
 

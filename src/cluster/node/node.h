@@ -23,7 +23,7 @@
 #include "cluster/node/producer_id_block.h"
 #include "cluster/node/tenants.h"
 #include "cluster/node/topics.h"
-#include "cluster/plan/partition_totals.h"
+#include "cluster/plan/health/partition_totals.h"
 
 namespace cairn::cluster {
 

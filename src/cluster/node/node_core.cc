@@ -10,7 +10,7 @@
 #include "base/strings.h"
 #include "broker/data_directory.h"
 #include "cluster/membership/gossip_membership.h"
-#include "cluster/plan/lost_majority.h"
+#include "cluster/plan/health/lost_majority.h"
 #include "cluster/replicas/replication_steps.h"
 #include "cluster/rollback/readmission.h"
 #include "cluster/rollback/rollback_watch.h"

@@ -11,7 +11,7 @@
 #include "cluster/archive/archive_reads.h"
 #include "cluster/node/leader_error.h"
 #include "cluster/node/repair_service.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {

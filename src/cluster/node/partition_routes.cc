@@ -10,7 +10,7 @@
 #include "cluster/node/node_partition.h"
 #include "cluster/peers/peer_calls.h"
 #include "cluster/peers/peer_span.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "cluster/reads/read_service.h"
 #include "consensus/raft/raft_replica.h"
 

@@ -10,9 +10,9 @@
 #include "base/strings.h"
 #include "cluster/peers/commit_call.h"
 #include "cluster/peers/peer_calls.h"
-#include "cluster/plan/command_gate.h"
-#include "cluster/plan/command_steps.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/command_gate.h"
+#include "cluster/plan/commands/command_steps.h"
+#include "cluster/plan/commands/features.h"
 #include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "cluster/peers/peer_calls.h"
-#include "cluster/plan/producer_ids.h"
+#include "cluster/plan/identity/producer_ids.h"
 
 namespace cairn::cluster {
 namespace {

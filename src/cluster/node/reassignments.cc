@@ -7,7 +7,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cluster/peers/peer_calls.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "cluster/plan/placement.h"
 #include "cluster/upkeep/supervisor.h"
 #include "consensus/raft/raft_replica.h"

@@ -10,7 +10,7 @@
 #include "cluster/node/commands.h"
 #include "cluster/node/node_core.h"
 #include "cluster/node/topics.h"
-#include "cluster/plan/balance_report.h"
+#include "cluster/plan/balance/balance_report.h"
 
 namespace cairn::cluster {
 

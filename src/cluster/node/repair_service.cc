@@ -7,7 +7,7 @@
 #include "cluster/archive/archive_folder.h"
 #include "cluster/archive/archive_reads.h"
 #include "cluster/peers/peer_calls.h"
-#include "cluster/plan/voter_notes.h"
+#include "cluster/plan/recovery/voter_notes.h"
 #include "cluster/replicas/arranger.h"
 #include "cluster/replicas/compactor.h"
 #include "cluster/replicas/repairer.h"

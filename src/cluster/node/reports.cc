@@ -5,7 +5,7 @@
 #include "base/strings.h"
 #include "broker/restore_hold.h"
 #include "cluster/peers/peer_calls.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "cluster/upkeep/supervisor.h"
 #include "consensus/raft/raft_replica.h"
 

@@ -5,7 +5,7 @@
 #include "base/error_info.h"
 #include "base/strings.h"
 #include "cluster/peers/peer_calls.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "cluster/replicas/arranger.h"
 #include "cluster/rollback/readmission.h"
 #include "cluster/upkeep/clock_watch.h"

@@ -1,7 +1,7 @@
 // The calls between nodes: method number, request, answer and timeout in milliseconds.
 //
 // A new call is one declaration here and one Peers::Serve in its component. If released nodes do
-// not know it, check a Feature (plan/features.h) before calling it.
+// not know it, check a Feature (plan/commands/features.h) before calling it.
 #pragma once
 
 #include <string>
@@ -13,12 +13,12 @@
 #include "cluster/peers/peer_call.h"
 #include "cluster/peers/peer_payloads.h"
 #include "cluster/peers/produce_codec.h"
-#include "cluster/plan/balance_report.h"
+#include "cluster/plan/balance/balance_report.h"
 #include "cluster/plan/cluster_report.h"
 #include "cluster/plan/group_report.h"
-#include "cluster/plan/loss_plan.h"
-#include "cluster/plan/reach_report.h"
-#include "cluster/plan/room_report.h"
+#include "cluster/plan/health/reach_report.h"
+#include "cluster/plan/health/room_report.h"
+#include "cluster/plan/recovery/loss_plan.h"
 #include "cluster/quota/usage_report.h"
 #include "cluster/reads/read_codec.h"
 #include "cluster/replicas/clean_report.h"

@@ -10,9 +10,9 @@
 
 #include "base/types.h"
 #include "cluster/peers/peers.h"
+#include "cluster/plan/health/reach_report.h"
 #include "cluster/plan/metadata.h"
 #include "cluster/plan/observed.h"
-#include "cluster/plan/reach_report.h"
 #include "env/clock.h"
 #include "env/executor.h"
 #include "env/scope.h"

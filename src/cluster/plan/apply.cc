@@ -7,10 +7,10 @@
 #include "base/debug_check.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "cluster/plan/apply_parts.h"
-#include "cluster/plan/cluster_identity.h"
-#include "cluster/plan/features.h"
-#include "cluster/plan/producer_ids.h"
+#include "cluster/plan/commands/apply_parts.h"
+#include "cluster/plan/commands/features.h"
+#include "cluster/plan/identity/cluster_identity.h"
+#include "cluster/plan/identity/producer_ids.h"
 #include "cluster/plan/validate.h"
 
 namespace cairn::cluster {

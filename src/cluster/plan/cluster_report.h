@@ -10,8 +10,8 @@
 
 #include "absl/status/statusor.h"
 #include "base/types.h"
+#include "cluster/plan/health/partition_totals.h"
 #include "cluster/plan/observed.h"
-#include "cluster/plan/partition_totals.h"
 #include "cluster/plan/reconcile.h"
 
 namespace cairn::cluster {

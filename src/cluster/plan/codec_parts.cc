@@ -9,8 +9,8 @@
 #include "absl/strings/str_format.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "cluster/plan/features.h"
-#include "cluster/plan/json_visitors.h"
+#include "cluster/plan/codec/json_visitors.h"
+#include "cluster/plan/commands/features.h"
 
 namespace cairn::cluster {
 namespace {

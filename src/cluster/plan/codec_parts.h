@@ -10,9 +10,9 @@
 
 #include "broker/topic.h"
 #include "broker/topic_setting_table.h"
+#include "cluster/plan/codec/json_rule.h"
 #include "cluster/plan/command.h"
 #include "cluster/plan/json_fields.h"
-#include "cluster/plan/json_rule.h"
 #include "cluster/plan/metadata.h"
 
 namespace cairn::cluster {

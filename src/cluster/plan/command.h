@@ -20,15 +20,15 @@
 #include "base/types.h"
 #include "base/uuid.h"
 #include "broker/topic.h"
-#include "cluster/plan/balance_commands.h"
-#include "cluster/plan/cluster_settings.h"
-#include "cluster/plan/features.h"
-#include "cluster/plan/group_settings.h"
-#include "cluster/plan/json_rule.h"
+#include "cluster/plan/codec/json_rule.h"
+#include "cluster/plan/commands/balance_commands.h"
+#include "cluster/plan/commands/features.h"
+#include "cluster/plan/commands/recovery_commands.h"
+#include "cluster/plan/commands/tenant_commands.h"
+#include "cluster/plan/commands/user_commands.h"
 #include "cluster/plan/metadata.h"
-#include "cluster/plan/recovery_commands.h"
-#include "cluster/plan/tenant_commands.h"
-#include "cluster/plan/user_commands.h"
+#include "cluster/plan/settings/cluster_settings.h"
+#include "cluster/plan/settings/group_settings.h"
 
 namespace cairn::cluster {
 

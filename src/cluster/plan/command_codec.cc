@@ -5,8 +5,8 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "cluster/plan/codec/json_visitors.h"
 #include "cluster/plan/command.h"
-#include "cluster/plan/json_visitors.h"
 
 namespace cairn::cluster {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <tuple>
 
-#include "cluster/plan/stop_check.h"
+#include "cluster/plan/health/stop_check.h"
 
 namespace cairn::cluster {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "base/strings.h"
 #include "broker/internal_topic.h"
-#include "cluster/plan/producer_ids.h"
+#include "cluster/plan/identity/producer_ids.h"
 #include "cluster/plan/validate.h"
 
 namespace cairn::cluster {

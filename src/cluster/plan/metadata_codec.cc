@@ -6,8 +6,8 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "cluster/plan/features.h"
-#include "cluster/plan/json_visitors.h"
+#include "cluster/plan/codec/json_visitors.h"
+#include "cluster/plan/commands/features.h"
 #include "cluster/plan/metadata.h"
 #include "cluster/plan/validate.h"
 

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "base/types.h"
+#include "cluster/plan/identity/node_text.h"
 #include "cluster/plan/metadata.h"
-#include "cluster/plan/node_text.h"
 #include "cluster/plan/observed.h"
 #include "consensus/raft/configuration.h"
 

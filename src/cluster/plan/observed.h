@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "base/types.h"
-#include "cluster/plan/move.h"
-#include "cluster/plan/reach_report.h"
+#include "cluster/plan/balance/move.h"
+#include "cluster/plan/health/reach_report.h"
 #include "consensus/raft/configuration.h"
 
 namespace cairn::cluster {

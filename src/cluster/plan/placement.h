@@ -16,9 +16,9 @@
 
 #include "absl/status/statusor.h"
 #include "base/types.h"
-#include "cluster/plan/leader_balance.h"
+#include "cluster/plan/balance/leader_balance.h"
+#include "cluster/plan/balance/node_fitness.h"
 #include "cluster/plan/metadata.h"
-#include "cluster/plan/node_fitness.h"
 #include "cluster/plan/observed.h"
 
 namespace cairn::cluster {

@@ -5,8 +5,8 @@
 #include <set>
 #include <utility>
 
-#include "cluster/plan/balance.h"
-#include "cluster/plan/reconcile_round.h"
+#include "cluster/plan/balance/balance.h"
+#include "cluster/plan/reconcile/reconcile_round.h"
 
 namespace cairn::cluster {
 namespace {

@@ -16,11 +16,11 @@
 #include <string>
 #include <vector>
 
+#include "cluster/plan/balance/move.h"
+#include "cluster/plan/balance/node_fitness.h"
 #include "cluster/plan/command.h"
+#include "cluster/plan/health/network_faults.h"
 #include "cluster/plan/metadata.h"
-#include "cluster/plan/move.h"
-#include "cluster/plan/network_faults.h"
-#include "cluster/plan/node_fitness.h"
 #include "cluster/plan/observed.h"
 
 namespace cairn::cluster {

@@ -12,8 +12,8 @@
 
 #include "base/strings.h"
 #include "cluster/plan/cluster_testing.h"
+#include "cluster/plan/commands/features.h"
 #include "cluster/plan/controller_target.h"
-#include "cluster/plan/features.h"
 #include "cluster/plan/next_step.h"
 #include "cluster/plan/placement.h"
 #include "cluster/plan/reconcile.h"

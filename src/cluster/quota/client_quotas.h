@@ -16,7 +16,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/mutex.h"
-#include "cluster/plan/quota.h"
+#include "cluster/plan/settings/quota.h"
 #include "cluster/quota/quota_counters.h"
 #include "env/clock.h"
 #include "security/principal.h"

@@ -5,7 +5,7 @@
 #include <atomic>
 #include <cstdint>
 
-#include "cluster/plan/quota.h"
+#include "cluster/plan/settings/quota.h"
 
 namespace cairn::cluster {
 

@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "base/strings.h"
-#include "cluster/plan/tenant_commands.h"
+#include "cluster/plan/commands/tenant_commands.h"
 #include "cluster/quota/client_quotas.h"
 #include "cluster/quota/storage_quotas.h"
 #include "env/sim/sim_clock.h"

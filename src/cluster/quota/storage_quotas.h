@@ -20,7 +20,7 @@
 #include "base/mutex.h"
 #include "base/pool_shares.h"
 #include "base/types.h"
-#include "cluster/plan/quota.h"
+#include "cluster/plan/settings/quota.h"
 #include "cluster/quota/quota_counters.h"
 #include "cluster/quota/usage_report.h"
 

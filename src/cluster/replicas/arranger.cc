@@ -9,7 +9,7 @@
 #include "cluster/peers/peer_calls.h"
 #include "cluster/plan/group_id.h"
 #include "cluster/plan/placement.h"
-#include "cluster/plan/voter_notes.h"
+#include "cluster/plan/recovery/voter_notes.h"
 #include "consensus/raft/raft_replica.h"
 #include "env/ownership.h"
 

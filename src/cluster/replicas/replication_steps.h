@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <span>
 
-#include "cluster/plan/node_fitness.h"
+#include "cluster/plan/balance/node_fitness.h"
 #include "consensus/peer/archive_link.h"
 #include "consensus/raft/replica_status.h"
 

@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/plan/features.h"
-#include "cluster/plan/voter_notes.h"
+#include "cluster/plan/commands/features.h"
+#include "cluster/plan/recovery/voter_notes.h"
 #include "consensus/raft/raft_replica.h"
 #include "env/ownership.h"
 

@@ -7,7 +7,7 @@
 
 #include "base/error_info.h"
 #include "base/strings.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "cluster/replicas/verify_call.h"
 #include "consensus/raft/raft_replica.h"
 #include "env/ownership.h"

@@ -13,7 +13,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "cluster/node/node_core.h"
-#include "cluster/plan/log_histories.h"
+#include "cluster/plan/recovery/log_histories.h"
 
 namespace cairn::cluster {
 

@@ -5,7 +5,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/wait_group.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "cluster/plan/validate.h"
 #include "cluster/rollback/mark_call.h"
 #include "consensus/raft/stable_store.h"

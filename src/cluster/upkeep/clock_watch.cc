@@ -6,8 +6,8 @@
 
 #include "base/strings.h"
 #include "cluster/peers/peer_calls.h"
-#include "cluster/plan/features.h"
-#include "cluster/plan/node_argument.h"
+#include "cluster/plan/commands/features.h"
+#include "cluster/plan/identity/node_argument.h"
 
 namespace cairn::cluster {
 namespace {

@@ -15,7 +15,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "cluster/peers/peers.h"
-#include "cluster/plan/clock_judgement.h"
+#include "cluster/plan/health/clock_judgement.h"
 #include "cluster/plan/metadata.h"
 #include "cluster/upkeep/node_clock.h"
 #include "consensus/raft/stable_store.h"

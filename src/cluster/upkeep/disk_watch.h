@@ -13,7 +13,7 @@
 
 #include "absl/status/status.h"
 #include "base/mutex.h"
-#include "cluster/plan/room_report.h"
+#include "cluster/plan/health/room_report.h"
 #include "consensus/raft/cpu_delay.h"
 #include "consensus/raft/disk_comparison.h"
 #include "env/clock.h"

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "cluster/peers/contacts.h"
+#include "cluster/plan/commands/recovery_commands.h"
 #include "cluster/plan/group_report.h"
 #include "cluster/plan/next_step.h"
-#include "cluster/plan/recovery_commands.h"
 #include "cluster/replicas/compaction_marks.h"
 #include "cluster/replicas/replication_steps.h"
 #include "consensus/raft/replica_status.h"

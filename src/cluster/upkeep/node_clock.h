@@ -7,7 +7,7 @@
 #include <cstdlib>
 #include <optional>
 
-#include "cluster/plan/clock_judgement.h"
+#include "cluster/plan/health/clock_judgement.h"
 #include "env/clock.h"
 
 namespace cairn::cluster {

@@ -1,7 +1,7 @@
 #include "cluster/upkeep/shrink_checks.h"
 
 #include "base/strings.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "cluster/plan/placement.h"
 #include "cluster/replicas/verify_call.h"
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "cluster/peers/peer_calls.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "cluster/upkeep/supervisor.h"
 #include "consensus/raft/raft_replica.h"
 

@@ -10,9 +10,9 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/batch_rules.h"
-#include "broker/topic_config_table.h"
+#include "broker/stored_kafka_configs.h"
 #include "cluster/node/node.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "groups/share/job_reader.h"
 #include "log/compression.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/debug_check.h"
 #include "base/json_bytes.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 
 namespace cairn::groups {
 namespace {

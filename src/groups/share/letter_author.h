@@ -9,7 +9,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "cluster/plan/group_settings.h"
+#include "cluster/plan/settings/group_settings.h"
 #include "security/access.h"
 
 namespace cairn::groups {

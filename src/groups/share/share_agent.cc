@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "groups/coordinators.h"
 
 namespace cairn::groups {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/escaped_name.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "groups/coordinators.h"
 #include "kafka/subscription.h"
 

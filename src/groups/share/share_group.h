@@ -16,7 +16,7 @@
 
 #include "base/memory_pool.h"
 #include "base/pool_shares.h"
-#include "cluster/plan/group_settings.h"
+#include "cluster/plan/settings/group_settings.h"
 #include "env/random.h"
 #include "env/scope.h"
 #include "groups/any_group.h"

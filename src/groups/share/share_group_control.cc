@@ -5,7 +5,7 @@
 #include "base/escaped_name.h"
 #include "base/strings.h"
 #include "cluster/node/node.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "groups/coordinators.h"
 #include "groups/share/share_group.h"
 

@@ -6,7 +6,7 @@
 #include "base/escaped_name.h"
 #include "base/strings.h"
 #include "cluster/node/node.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "groups/group_client.h"
 #include "groups/share/letter_author.h"
 #include "groups/share/share_group.h"

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string_view>
 
-#include "cluster/plan/balance_commands.h"
+#include "cluster/plan/commands/balance_commands.h"
 #include "kafka/error_code.h"
 
 namespace cairn::kafka_rpc {

@@ -6,7 +6,7 @@
 #include "base/gather.h"
 #include "base/strings.h"
 #include "cluster/peers/peer_calls.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "env/scope.h"
 #include "groups/limits.h"
 #include "kafka/field_codec.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/strings.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "env/host_port.h"
 #include "groups/limits.h"
 #include "kafka_rpc/handlers.h"

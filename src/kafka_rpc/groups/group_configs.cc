@@ -6,7 +6,7 @@
 #include "base/escaped_name.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "kafka_rpc/refusals.h"
 #include "operations/catalog.h"
 

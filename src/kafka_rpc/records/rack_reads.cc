@@ -3,7 +3,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "cluster/plan/placement.h"
 
 namespace cairn::kafka_rpc {

@@ -5,6 +5,8 @@
 namespace cairn::kafka_rpc {
 namespace {
 
+using kafka::ErrorCode;
+
 class ShareCallsTest : public KafkaServerTest {
  protected:
   using Acks = std::vector<kafka::AcknowledgedTopic::Batch>;
@@ -60,6 +62,9 @@ class ShareCallsTest : public KafkaServerTest {
     return text;
   }
 
+  // What Fetch returns for an error.
+  static std::string FetchError(ErrorCode code) { return base::StrCat("error ", Code(code)); }
+
   // On a connection of its own.
   int Ack(std::string_view member, const Acks& acks, int32_t epoch = 1) {
     const kafka::ShareAcknowledgeRequest request{.group = "g",
@@ -97,14 +102,14 @@ TEST_F(ShareCallsTest, AnInvalidAcknowledgementChangesNothing) {
                                        {{-1, 0, {1}}},
                                        {{0, INT64_MAX, {1}}},
                                        {{0, 0, {}}}};
-  for (const Acks& acks : malformed) EXPECT_EQ(Ack("a", acks), 42);
-  EXPECT_EQ(Ack("a", {{0, 3, {1}}}), 121);
-  EXPECT_EQ(Ack("a", {{0, 0, {1}}}, 0), 123);
+  for (const Acks& acks : malformed) EXPECT_EQ(Ack("a", acks), Code(ErrorCode::kInvalidRequest));
+  EXPECT_EQ(Ack("a", {{0, 3, {1}}}), Code(ErrorCode::kInvalidRecordState));
+  EXPECT_EQ(Ack("a", {{0, 0, {1}}}, 0), Code(ErrorCode::kInvalidShareSessionEpoch));
   EXPECT_EQ(Position(), std::pair(0, 10));
 
   EXPECT_EQ(Ack("a", {{0, 2, {1, 2, 3}}}), 0);
   EXPECT_EQ(Ack("a", {{0, 0, {1}}, {2, 2, {3}}}), 0);
-  EXPECT_EQ(Ack("a", {{1, 1, {2}}}), 121);
+  EXPECT_EQ(Ack("a", {{1, 1, {2}}}), Code(ErrorCode::kInvalidRecordState));
   EXPECT_EQ(Position(), std::pair(1, 8));
   EXPECT_EQ(Fetch(b, "b", 1, 2), "1-1*2 4-4*1 ");
 }
@@ -112,13 +117,13 @@ TEST_F(ShareCallsTest, AnInvalidAcknowledgementChangesNothing) {
 TEST_F(ShareCallsTest, ASessionBelongsToItsConnectionAndReturnsItsRecords) {
   auto a = std::make_unique<TestClient>(address_);
   TestClient b(address_);
-  EXPECT_EQ(Fetch(*a, "a", 1, 1), "error 122");
-  EXPECT_EQ(Fetch(*a, "a", 0, 1, {{0, 0, {1}}}), "error 42");
+  EXPECT_EQ(Fetch(*a, "a", 1, 1), FetchError(ErrorCode::kUnknownShareSession));
+  EXPECT_EQ(Fetch(*a, "a", 0, 1, {{0, 0, {1}}}), FetchError(ErrorCode::kInvalidRequest));
   EXPECT_EQ(Fetch(*a, "a", 0, 10, {}, 1), "0-0*1 ");
   EXPECT_EQ(Fetch(*a, "a", 5, 10), "1-9*1 ");
-  EXPECT_EQ(Fetch(*a, "a", 5, 10), "error 123");
-  EXPECT_EQ(Fetch(b, "a", 6, 10), "error 122");
-  EXPECT_EQ(ResetTo(0), 68);
+  EXPECT_EQ(Fetch(*a, "a", 5, 10), FetchError(ErrorCode::kInvalidShareSessionEpoch));
+  EXPECT_EQ(Fetch(b, "a", 6, 10), FetchError(ErrorCode::kUnknownShareSession));
+  EXPECT_EQ(ResetTo(0), Code(ErrorCode::kNonEmptyGroup));
   a.reset();
   EXPECT_EQ(Fetch(b, "b", 0, 10), "0-9*2 ");
   EXPECT_EQ(Fetch(b, "b", -1, 10, {{0, 4, {1}}}), "");
@@ -139,14 +144,14 @@ TEST_F(ShareCallsTest, AStoppingNodeReturnsItsRecordsWithoutCountingTheDelivery)
 }
 
 TEST_F(ShareCallsTest, MoreMembersThanPartitionsAllGetOne) {
-  EXPECT_EQ(Beat("a", 3)->response.error, 25);
+  EXPECT_EQ(Beat("a", 3)->response.error, Code(ErrorCode::kUnknownMember));
   const auto assigned = [&](std::string_view member) {
     return Beat(member, 0)->response.assignment.value().topics.at(0).partitions;
   };
   EXPECT_EQ(assigned("a"), (std::vector{0, 1}));
   EXPECT_EQ(assigned("b"), std::vector{1});
   EXPECT_EQ(assigned("c"), std::vector{0});
-  EXPECT_EQ(Beat("a", 99)->response.error, 110);
+  EXPECT_EQ(Beat("a", 99)->response.error, Code(ErrorCode::kFencedMemberEpoch));
   EXPECT_EQ(Beat("a", -1)->response.error, 0);
   EXPECT_EQ(assigned("c"), std::vector{1});
 }
@@ -161,10 +166,10 @@ TEST_F(ShareCallsTest, ANameHasOneTypeOfGroup) {
         .partitions.at(0)
         .error;
   };
-  EXPECT_EQ(commit("g"), 69);
+  EXPECT_EQ(commit("g"), Code(ErrorCode::kUnknownGroup));
   EXPECT_EQ(Position(), std::pair(0, 10));
   Await([&] { return commit("readers") == 0; });
-  EXPECT_EQ(Beat("a", 0, "readers")->response.error, 69);
+  EXPECT_EQ(Beat("a", 0, "readers")->response.error, Code(ErrorCode::kUnknownGroup));
 }
 
 }  // namespace

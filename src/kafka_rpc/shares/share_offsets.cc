@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "groups/group_client.h"
 #include "groups/share/share_group.h"
 #include "kafka_rpc/handlers.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "broker/topic_config_table.h"
+#include "broker/stored_kafka_configs.h"
 
 namespace cairn::kafka_rpc {
 namespace {

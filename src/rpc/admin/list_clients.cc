@@ -7,7 +7,7 @@
 #include "base/gather.h"
 #include "base/printable.h"
 #include "base/strings.h"
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "rpc/admin/client_rows.h"
 #include "rpc/unary_call.h"
 
@@ -42,7 +42,7 @@ v1::ListClientsResponse CombineClients(const cluster::Metadata& metadata,
     v1::ListClientsResponse::SilentNode& silent = *response.add_silent_nodes();
     silent.set_node(node.value());
     if (const auto* const info = metadata.FindNode(node)) silent.set_name(info->description.name);
-    silent.set_error(base::WithoutSteering(base::StdView(why.message())));
+    silent.set_error(base::EscapeControlCharacters(base::StdView(why.message())));
   }
   return response;
 }

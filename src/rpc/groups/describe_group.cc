@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/escaped_name.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "groups/group_client.h"
 #include "groups/group_errors.h"
 #include "groups/share/oldest_jobs.h"

@@ -8,7 +8,7 @@
 
 #include "base/escaped_name.h"
 #include "base/strings.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "groups/group_client.h"
 #include "groups/group_errors.h"
 #include "operations/group_changes.h"

@@ -9,7 +9,7 @@
 #include "base/json_bytes.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "groups/group_errors.h"
 #include "groups/limits.h"
 #include "log/records.h"

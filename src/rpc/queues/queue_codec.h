@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "cairn/v1/queues.pb.h"
-#include "cluster/plan/group_settings.h"
+#include "cluster/plan/settings/group_settings.h"
 #include "groups/share/share_agents.h"
 #include "rpc/service_context.h"
 

@@ -12,9 +12,9 @@
 #include "base/status_macros.h"
 #include "broker/batch_rules.h"
 #include "cairn/v1/queues.pb.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
+#include "groups/share/call_with_retries.h"
 #include "groups/share/dead_letters.h"
-#include "groups/share/patient_call.h"
 #include "groups/share/share_calls.h"
 #include "operations/group_changes.h"
 #include "operations/topic_changes.h"
@@ -138,15 +138,15 @@ void CreateQueue(const ServiceContext& context, UnaryCall* call,
 void WithQueue(const ServiceContext& context, UnaryCall* call, const std::string& field,
                absl::AnyInvocable<void(const groups::QueueReport&)> then) {
   const std::string group = base::UnescapeName(field);
-  CallPatiently(context.groups.coordinators(), groups::DescribeCall{group},
-                [call, group, use = std::move(then)](
-                    const absl::StatusOr<groups::DescribeAnswer>& answer) mutable {
-                  if (!answer.ok()) return call->End(answer.status());
-                  if (answer->queue) return use(*answer->queue);
-                  call->End(answer->state == "Dead"
-                                ? groups::StatusOf(groups::ErrorCode::kUnknownGroup, group)
-                                : groups::OtherGroupType(group));
-                });
+  CallWithRetries(context.groups.coordinators(), groups::DescribeCall{group},
+                  [call, group, use = std::move(then)](
+                      const absl::StatusOr<groups::DescribeAnswer>& answer) mutable {
+                    if (!answer.ok()) return call->End(answer.status());
+                    if (answer->queue) return use(*answer->queue);
+                    call->End(answer->state == "Dead"
+                                  ? groups::StatusOf(groups::ErrorCode::kUnknownGroup, group)
+                                  : groups::OtherGroupType(group));
+                  });
 }
 
 // As WithQueue, after the queue has started the partitions that were just added to its topics.
@@ -157,10 +157,10 @@ void WithAllPartitions(const ServiceContext& context, UnaryCall* call, const std
   };
   WithQueue(
       context, call, field, [&context, field, describe](const groups::QueueReport& /*queue*/) {
-        CallPatiently(context.groups.coordinators(),
-                      groups::QueueControlCall{base::UnescapeName(field),
-                                               groups::QueueControlCall::Action::kApplySettings},
-                      describe);
+        CallWithRetries(context.groups.coordinators(),
+                        groups::QueueControlCall{base::UnescapeName(field),
+                                                 groups::QueueControlCall::Action::kApplySettings},
+                        describe);
       });
 }
 
@@ -193,8 +193,8 @@ void PurgeQueue(const ServiceContext& context, UnaryCall* call,
         control.parts.push_back({{one.topic, one.topic_id, one.partition}, {{0, log.end}}});
     }
     if (request->dry_run()) return call->End(absl::OkStatus());
-    CallPatiently(context.groups.coordinators(), std::move(control),
-                  [call](const auto& answer) { call->End(answer.status()); });
+    CallWithRetries(context.groups.coordinators(), std::move(control),
+                    [call](const auto& answer) { call->End(answer.status()); });
   };
   WithAllPartitions(
       context, call, request->group(), [&context, call, purge](const groups::QueueReport& queue) {

@@ -13,10 +13,10 @@
 #include "base/escaped_name.h"
 #include "base/json_bytes.h"
 #include "base/status_macros.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
+#include "groups/share/call_with_retries.h"
 #include "groups/share/dead_letters.h"
 #include "groups/share/job_reader.h"
-#include "groups/share/patient_call.h"
 #include "groups/share/share_calls.h"
 #include "operations/append.h"
 #include "rpc/groups/group_codec.h"
@@ -153,7 +153,7 @@ class RedriveStep : public std::enable_shared_from_this<RedriveStep> {
     release.parts.clear();
     release.ends_claim.emplace(true);
     // If this fails, too, the claim expires.
-    CallPatiently(
+    CallWithRetries(
         coordinators_, std::move(release),
         [call = &call_, why](const auto& /*released*/) { call->End(why); }, 0);
   }
@@ -166,8 +166,8 @@ class RedriveStep : public std::enable_shared_from_this<RedriveStep> {
     end_ = log.readable_end.value_or(log.end);
     if (request_.cursor().has_end()) end_ = std::min(end_, request_.cursor().end());
     base::AppendSpan({0, log.log_start}, settled_);
-    CallPatiently(coordinators_, Control(QueueControlCall::Action::kReadRedriven),
-                  Then(&RedriveStep::TakeRedriven));
+    CallWithRetries(coordinators_, Control(QueueControlCall::Action::kReadRedriven),
+                    Then(&RedriveStep::TakeRedriven));
   }
 
   void TakeRedriven(const groups::QueueControlAnswer& answer) {
@@ -319,9 +319,9 @@ class RedriveStep : public std::enable_shared_from_this<RedriveStep> {
     const int64_t last_gap_end = SettledAnd(Outcome::kPending).back().first;
     base::OffsetSpans offsets = base::SpansWithin(settled_, {0, last_gap_end});
     offsets.push_back({last_gap_end, last_gap_end});
-    CallPatiently(coordinators_,
-                  Control(QueueControlCall::Action::kMarkRedriven, std::move(offsets)),
-                  Then(&RedriveStep::StartAppends));
+    CallWithRetries(coordinators_,
+                    Control(QueueControlCall::Action::kMarkRedriven, std::move(offsets)),
+                    Then(&RedriveStep::StartAppends));
   }
 
   void StartAppends(const groups::QueueControlAnswer& reserved) {
@@ -389,7 +389,7 @@ class RedriveStep : public std::enable_shared_from_this<RedriveStep> {
         Control(QueueControlCall::Action::kMarkRedriven, SettledAnd(Outcome::kRedriven));
     if (mark.parts.front().offsets.empty()) mark.parts.clear();
     mark.ends_claim.emplace(true);
-    CallPatiently(coordinators_, std::move(mark), Then(&RedriveStep::Respond));
+    CallWithRetries(coordinators_, std::move(mark), Then(&RedriveStep::Respond));
   }
 
   void Respond(const groups::QueueControlAnswer& /*marked*/) {

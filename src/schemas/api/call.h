@@ -13,7 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/strings.h"
-#include "cluster/plan/quota.h"
+#include "cluster/plan/settings/quota.h"
 #include "http/http_message.h"
 #include "http/query.h"
 #include "operations/guard.h"

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/plan/balance_report.h"
+#include "cluster/plan/balance/balance_report.h"
 #include "sim/sim_cluster.h"
 
 namespace cairn::sim {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/strings.h"
-#include "cluster/plan/voter_notes.h"
+#include "cluster/plan/recovery/voter_notes.h"
 
 namespace cairn::sim {
 namespace {

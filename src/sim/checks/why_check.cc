@@ -7,7 +7,7 @@
 
 #include "base/strings.h"
 #include "cluster/node/reports.h"
-#include "cluster/plan/clock_judgement.h"
+#include "cluster/plan/health/clock_judgement.h"
 
 namespace cairn::sim {
 namespace {

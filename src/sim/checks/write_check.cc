@@ -6,7 +6,7 @@
 
 #include "base/strings.h"
 #include "cluster/plan/placement.h"
-#include "cluster/plan/voter_notes.h"
+#include "cluster/plan/recovery/voter_notes.h"
 
 namespace cairn::sim {
 namespace {

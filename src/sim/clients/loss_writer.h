@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/plan/loss_plan.h"
+#include "cluster/plan/recovery/loss_plan.h"
 #include "sim/sim_cluster.h"
 
 namespace cairn::sim {

@@ -7,7 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "cairn/v1/queues.pb.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "groups/share/job_reader.h"
 #include "log/v1/log.pb.h"
 #include "sim/client.h"

@@ -8,7 +8,7 @@
 
 #include "absl/strings/numbers.h"
 #include "base/status_macros.h"
-#include "cluster/plan/share_settings.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "groups/group_calls.h"
 #include "log/records.h"
 #include "sim/clients/queue_team.h"

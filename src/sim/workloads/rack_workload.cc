@@ -8,7 +8,7 @@
 
 #include "base/strings.h"
 #include "cluster/node/reassignments.h"
-#include "cluster/plan/balance.h"
+#include "cluster/plan/balance/balance.h"
 #include "sim/checks/balance_check.h"
 #include "sim/workloads/feature_workload.h"
 

@@ -9,7 +9,7 @@
 
 #include "cluster/node/leadership.h"
 #include "cluster/node/reassignments.h"
-#include "cluster/plan/balance.h"
+#include "cluster/plan/balance/balance.h"
 #include "sim/sim_cluster_testing.h"
 
 namespace cairn::sim {

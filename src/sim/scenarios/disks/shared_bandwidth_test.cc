@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cluster/node/reassignments.h"
-#include "cluster/plan/balance_report.h"
+#include "cluster/plan/balance/balance_report.h"
 #include "consensus/raft/disk_reserve.h"
 #include "env/worker_pool.h"
 #include "sim/clients/kafka_connection.h"

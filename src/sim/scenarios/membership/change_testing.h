@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/status_testing.h"
-#include "cluster/plan/voter_notes.h"
+#include "cluster/plan/recovery/voter_notes.h"
 #include "log/records.h"
 #include "sim/checks/step_check.h"
 #include "sim/scenarios/quorums/quorum_testing.h"

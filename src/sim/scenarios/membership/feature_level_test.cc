@@ -1,7 +1,7 @@
 // The controller commits the feature level by itself.
 #include <gtest/gtest.h>
 
-#include "cluster/plan/features.h"
+#include "cluster/plan/commands/features.h"
 #include "sim/sim_cluster_testing.h"
 
 namespace cairn::sim {

@@ -12,7 +12,7 @@
 
 #include "cluster/node/leadership.h"
 #include "cluster/node/reports.h"
-#include "cluster/plan/stop_check.h"
+#include "cluster/plan/health/stop_check.h"
 #include "log/records.h"
 #include "sim/checks/planted_faults_testing.h"
 #include "sim/checks/replication_check.h"

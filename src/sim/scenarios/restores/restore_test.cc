@@ -196,7 +196,7 @@ class RestoreTest : public QuorumSimTest, public testing::WithParamInterface<uin
       }
     };
     if (!call.steps.empty())
-      groups::CallPatiently(cluster_.machine(0).groups(), call, note_grants, 0);
+      groups::CallWithRetries(cluster_.machine(0).groups(), call, note_grants, 0);
   }
 
   bool Restores(int64_t steps = INT64_MAX) {

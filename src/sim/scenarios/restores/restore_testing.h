@@ -16,7 +16,7 @@
 #include "decoding/registry_http.h"
 #include "env/random_uuid.h"
 #include "env/sim/sim_object_store.h"
-#include "groups/share/patient_call.h"
+#include "groups/share/call_with_retries.h"
 #include "kafka/subscription.h"
 #include "restore/target.h"
 #include "restore/topic_settings.h"
@@ -79,8 +79,9 @@ class SimRestore final : public restore::Host, public restore::Target {
   }
   template <typename Call>
   absl::StatusOr<typename Call::Answer> Ask(const Call& call) {
-    return Block<typename Call::Answer>(
-        [&](const auto& done) { groups::CallPatiently(cluster_.machine(0).groups(), call, done); });
+    return Block<typename Call::Answer>([&](const auto& done) {
+      groups::CallWithRetries(cluster_.machine(0).groups(), call, done);
+    });
   }
 
   // ---- restore::Host ----

@@ -1,0 +1,100 @@
+#include "apps/access/remaining_access.h"
+
+#include <algorithm>
+#include <iostream>
+#include <span>
+
+#include "apps/access/acl_rules.h"
+#include "base/status_macros.h"
+#include "base/strings.h"
+#include "security/acl/acl_enforcer.h"
+#include "security/caller.h"
+#include "security/principal.h"
+
+namespace cairn::apps {
+namespace {
+
+using security::AclOperation;
+using security::AclRule;
+
+// The rule's operation, or those that "all" stands for.
+std::vector<AclOperation> OperationsOf(const AclRule& rule) {
+  if (rule.operation != AclOperation::kAll) return {rule.operation};
+  return {AclOperation::kRead, AclOperation::kWrite, AclOperation::kCreate, AclOperation::kDelete,
+          AclOperation::kAlter};
+}
+
+// "" if nothing allows what `rule` names.
+std::string FindOtherPermission(const AclsInfo& acls, const security::AclEnforcer& enforcer,
+                                const AclRule& rule) {
+  if (std::ranges::count(acls.super_users, rule.principal) > 0) {
+    return base::StrCat(rule.principal, " is a super user, to whom no rule applies");
+  }
+
+  const std::vector<std::string> principals =
+      AllPrincipalsOf(security::CallerNamed(security::Principal::Literal(rule.principal)));
+  const std::string host = rule.host == "*" ? "0.0.0.0" : rule.host.substr(0, rule.host.find('/'));
+  for (const AclOperation operation : OperationsOf(rule)) {
+    std::string why;
+    const security::AclRequest request{.principals = principals,
+                                       .host = host,
+                                       .resource = rule.resource,
+                                       .name = rule.name,
+                                       .operation = operation};
+    if (!enforcer.Allows(request, &why)) continue;
+    return base::StrCat(rule.principal, " may still ", ToString(operation), " ", rule.ShownName(),
+                        ": ", why);
+  }
+  return "";
+}
+
+absl::StatusOr<std::string> FindRemainingAccess(Admin& admin,
+                                                const std::vector<AclRule>& withdrawn) {
+  CAIRN_ASSIGN_OR_RETURN(const AclsInfo acls, admin.ListAcls());
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<AclRule> stored, FromApi(acls.acls));
+  security::AclTable table;
+  CAIRN_RETURN_IF_ERROR(table.Change(stored, {}));
+  // The node that has answered may not have applied the change yet.
+  for (const AclRule& rule : withdrawn) {
+    const std::span<const AclRule> one(&rule, 1);
+    CAIRN_RETURN_IF_ERROR(rule.deny ? table.Change(one, {}) : table.Change({}, one));
+  }
+  security::AclEnforcer enforcer;
+  enforcer.Set(table);
+
+  for (const AclRule& rule : withdrawn) {
+    std::string permission = FindOtherPermission(acls, enforcer, rule);
+    if (!permission.empty()) return permission;
+  }
+  return "";
+}
+
+void WarnOfUnchecked(const absl::Status& why) {
+  std::cerr << "warning: the remaining permissions were not checked: " << why.message() << '\n';
+}
+
+}  // namespace
+
+void WarnOfRemainingAccess(Admin& admin, const std::vector<AclRule>& withdrawn) {
+  const absl::StatusOr<std::string> remaining = FindRemainingAccess(admin, withdrawn);
+  if (!remaining.ok()) return WarnOfUnchecked(remaining.status());
+  if (!remaining->empty()) std::cerr << "warning: " << *remaining << '\n';
+}
+
+void WarnOfRemainingRules(Admin& admin, const std::string& user) {
+  const absl::StatusOr<AclsInfo> acls = admin.ListAcls();
+  if (absl::IsUnimplemented(acls.status())) return;  // that release has no rules
+  if (!acls.ok()) return WarnOfUnchecked(acls.status());
+
+  const std::string principal = security::Principal::User(user).text();
+  const auto allows = [&principal](const Acl& acl) {
+    return !acl.deny && acl.principal == principal;
+  };
+  const bool is_super_user = std::ranges::count(acls->super_users, principal) > 0;
+  const bool has_permissions = is_super_user || std::ranges::any_of(acls->acls, allows);
+  if (!acls->in_use || !has_permissions) return;
+  std::cerr << "warning: a certificate or token with this name keeps the permissions of "
+            << principal << "; see `cairn acl list`\n";
+}
+
+}  // namespace cairn::apps
