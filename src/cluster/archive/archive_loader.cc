@@ -77,10 +77,12 @@ void ArchiveLoader::Continue(GroupId group, Slot& slot) {
     if (slot.loaded_bytes > kMaxLoadedBytes) {
       return Fail(group, absl::DataLossError("the archived entries are larger than the leader's"));
     }
+
     slot.loaded.push_back(DetachedFromObject(entry));
     missing.from = missing.from + 1;
     missing.offset = entry.header.end_offset();
   }
+
   if (missing.from == missing.limit) return Finish(group, slot);
   read_(group,
         {.offset = missing.offset,
@@ -102,7 +104,10 @@ void ArchiveLoader::OnRead(GroupId group, uint64_t serial,
                       std::make_move_iterator(read->entries.end()));
     return Continue(group, *slot);
   }
-  if (!absl::IsUnavailable(read.status()) || NowMs() - slot->began_ms >= kRetryLoadForMs) {
+
+  const bool may_retry =
+      absl::IsUnavailable(read.status()) && NowMs() - slot->began_ms < kRetryLoadForMs;
+  if (!may_retry) {
     return Fail(group, read.status());
   }
   scope_.After(kRetryLoadAfterNs, [this, group, serial] {

@@ -47,10 +47,12 @@ absl::StatusOr<PartitionArchive> ReadPartitionArchive(const nlohmann::json& json
                      TakeNumber(json, "waiting_bytes", partition.waiting_bytes) &&
                      TakeText(json, "trouble", partition.trouble);
   if (!valid) return MalformedReport();
+
   partition.group = GroupId(group);
   partition.log_start = Offset(start);
   partition.end = Offset(end);
   partition.waiting_ms = static_cast<int64_t>(waiting_ms);
+
   ArchivedRange& archived = partition.archived;
   if (uint64_t offset = 0; TakeNumber(json, "archived_start", offset)) {
     archived.start = Offset(offset);

@@ -114,9 +114,11 @@ void ArchiveService::Repair(GroupId group, Offset first,
                         "this node is not the partition leader, or has only just become the leader",
                         base::reason::kNotLeader));
   }
-  if (std::exchange(repairing_, true)) {
+
+  if (repairing_) {
     return done(absl::AbortedError("this node is repairing another object; try again"));
   }
+  repairing_ = true;
   found->second.archiver->Repair(
       first, [self = shared_from_this(), done = std::move(done)](absl::Status status) mutable {
         self->repairing_ = false;
@@ -127,6 +129,7 @@ void ArchiveService::Repair(GroupId group, Offset first,
 void ArchiveService::Need(const std::string& topic_directory,
                           absl::AnyInvocable<void(absl::Status)> done) {
   if (scope_.stopped()) return done(absl::UnavailableError("the node is stopping"));
+
   if (!checked_) {
     if (after_check_.size() >= kMaxAfterCheck) {
       return done(absl::UnavailableError("the store is being checked; try again"));
@@ -137,6 +140,7 @@ void ArchiveService::Need(const std::string& topic_directory,
     return;
   }
   if (!IsReady()) return done(totals_.usable);
+
   std::string folder = archive::TopicFolder(dependencies_.node->cluster_id(), topic_directory);
   dependencies_.store->List(
       folder, "", 1,
@@ -256,7 +260,9 @@ std::optional<absl::Status> ArchiveService::CheckStore() const {
 bool ArchiveService::IsNamed() {
   const base::Uuid known = dependencies_.node->metadata()->metadata.archive_store;
   if (!store_id_ || !known.is_nil()) return store_id_ == known;
-  if (std::exchange(naming_, true)) return false;
+
+  if (naming_) return false;
+  naming_ = true;
   dependencies_.node->commands().Run(
       NameArchive{*store_id_}, scope_.Bind([this](const absl::StatusOr<CommandResult>& /*result*/) {
         naming_ = false;  // after a failure, the next round tries again
@@ -288,12 +294,14 @@ void ArchiveService::Refresh(absl::AnyInvocable<void()> done) {
     const bool leads = hosted->replica->serves() || hosted->replica->serves_reads();
     if (leads) led[hosted->loop].push_back({hosted, {}});
   }
+
   // The results leave out partitions that this node no longer leads.
   const base::Gather<std::vector<Led>> all(
       [this, then = std::move(done)](const std::vector<Led>& found) mutable {
         OnRefreshed(found);
         then();
       });
+
   for (auto& [loop, groups] : led) {
     auto add = all.Part([](std::vector<Led>& found, const std::vector<Led>& more) {
       found.insert(found.end(), more.begin(), more.end());
@@ -339,6 +347,7 @@ ArchiveService::Work ArchiveService::MakeWork(
   env::Executor* const loop = dependencies_.loop;
   const base::Uuid cluster = dependencies_.node->cluster_id();
   const std::string folder = ArchiveFolder(cluster, spec);
+
   const auto prove_lead =
       [loop, replica = std::weak_ptr(hosted)](absl::AnyInvocable<void(absl::Status)> done) {
         const auto here = replica.lock();
@@ -346,6 +355,7 @@ ArchiveService::Work ArchiveService::MakeWork(
         here->partition->AwaitPlace(broker::LogPlace::End(), broker::EndIs::kProven,
                                     env::On(*loop, std::move(done)));
       };
+
   const auto confirm = [&gate = dependencies_.node->gate(), loop, prove_lead, group = spec.group,
                         stopped = scope_.stop_flag()](const log::RetentionPolicy& used,
                                                       absl::AnyInvocable<void(absl::Status)> done) {
@@ -357,9 +367,11 @@ ArchiveService::Work ArchiveService::MakeWork(
       then(absl::AbortedError("the topic's retention has changed"));
     }));
   };
+
   const auto on_start = [reads = std::weak_ptr(reads_), group = spec.group](Offset start) {
     if (const auto running = reads.lock()) running->AdvanceStart(group, start);
   };
+
   const archive::Archiver::Dependencies with{
       .store = dependencies_.store,
       .clock = dependencies_.clock,
@@ -377,6 +389,7 @@ ArchiveService::Work ArchiveService::MakeWork(
                                          .folder = folder,
                                          .node = dependencies_.node->id(),
                                          .delay_ms = dependencies_.delay_ms};
+
   const auto& duties = dependencies_.node->duties();
   const std::string subject =
       base::StrCat("partition ", spec.topic.name, "/", spec.partition.value());
@@ -409,6 +422,7 @@ void ArchiveService::KeepBases() {
     if (partition == nullptr || hosted == nullptr || !broker::MayLackRecords(topic->settings)) {
       continue;
     }
+
     const log::RetentionPolicy retention = broker::RetentionOf(topic->settings);
     const archive::BaseWriter::Facts facts{.log = hosted->replica->log(),
                                            .chain = work.archiver->status(),
@@ -421,21 +435,23 @@ void ArchiveService::KeepBases() {
       if (!work.bases->is_waiting()) work.base_duty->Cancel();
       continue;
     }
+
     keeps_base_ = true;
     work.base_duty->MarkDue();
-    return work.bases->Work(facts,
-                            [weak = weak_from_this(), facts, bases = work.bases.get(),
-                             duty = std::weak_ptr(work.base_duty)](const absl::Status& status) {
-                              const auto self = weak.lock();
-                              if (self == nullptr || self->scope_.stopped()) return;
-                              self->keeps_base_ = false;
-                              // After a failure, the first tasks succeed again. That does not
-                              // finish the work.
-                              const auto item = duty.lock();
-                              if (item != nullptr && (!status.ok() || !bases->IsDue(facts)))
-                                item->Report(status);
-                              self->dependencies_.loop->Post([self] { self->KeepBases(); });
-                            });
+    auto on_done = [weak = weak_from_this(), facts, bases = work.bases.get(),
+                    duty = std::weak_ptr(work.base_duty)](const absl::Status& status) {
+      const auto self = weak.lock();
+      if (self == nullptr || self->scope_.stopped()) return;
+      self->keeps_base_ = false;
+
+      // After a failure, the first tasks succeed again. That does not finish the work.
+      if (const auto item = duty.lock()) {
+        const bool has_outcome = !status.ok() || !bases->IsDue(facts);
+        if (has_outcome) item->Report(status);
+      }
+      self->dependencies_.loop->Post([self] { self->KeepBases(); });
+    };
+    return work.bases->Work(facts, std::move(on_done));
   }
 }
 
@@ -486,12 +502,14 @@ void ArchiveService::StartRemoval(const Work& work, const log::RetentionPolicy& 
 void ArchiveService::WriteDue() {
   CAIRN_DCHECK_ON(*dependencies_.loop);
   if (scope_.stopped() || !IsReady()) return;
+
   std::vector<std::pair<int64_t, GroupId>> due;
   for (const auto& [group, work] : work_) {
     if (work.archiver->awaits_first_upload() && registrar_->IsThrottled(work.topic_id)) continue;
     if (work.archiver->IsDue()) due.emplace_back(work.archiver->waiting_since_ms(), group);
   }
   std::ranges::sort(due);
+
   for (const auto& [since_ms, group] : due) {
     if (writing_ >= kMaxWrites) return;
     archive::Archiver& archiver = *work_.at(group).archiver;
@@ -501,6 +519,7 @@ void ArchiveService::WriteDue() {
                                ? std::min(before.waiting_bytes, archive::kObjectBytes)
                                : archive::kObjectBytes;
     if (writing_ > 0 && totals_.upload_bytes + bytes > dependencies_.upload_bytes) return;
+
     ++writing_;
     totals_.upload_bytes += bytes;
     // Weak, because an answer that never comes must not keep both alive.

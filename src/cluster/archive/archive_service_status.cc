@@ -48,6 +48,7 @@ ArchiveReport ArchiveService::Report() const {
     report.unusable =
         checked_ ? std::string(totals_.usable.message()) : "the store is being checked";
   }
+
   for (const auto& [group, work] : work_) {
     const auto hosted = work.hosted.lock();
     if (hosted == nullptr) continue;
@@ -58,6 +59,7 @@ ArchiveReport ArchiveService::Report() const {
           "the archive has lost the oldest records of ",
           InWords(*missing, dependencies_.node->metadata()->metadata.GroupText(group)));
     }
+
     report.partitions.push_back(
         {.group = group,
          .log_start = hosted->partition->log_start(),
@@ -91,9 +93,13 @@ void ArchiveService::Count(const archive::ArchiverStatus& before,
 }
 
 void ArchiveService::Publish() {
-  totals_.lag_ms = totals_.failing_ms = 0;
-  totals_.waiting_bytes = totals_.conflicts = totals_.missing = 0;
+  totals_.lag_ms = 0;
+  totals_.failing_ms = 0;
+  totals_.waiting_bytes = 0;
+  totals_.conflicts = 0;
+  totals_.missing = 0;
   totals_.removal = topics_->removal();
+
   auto archived = std::make_shared<Archived>();
   std::map<GroupId, Offset> ends;
   for (const auto& [group, work] : work_) {
@@ -103,12 +109,17 @@ void ArchiveService::Publish() {
     if (!status.trouble.ok()) totals_.failing_ms = std::max(totals_.failing_ms, status.waiting_ms);
     totals_.waiting_bytes += status.waiting_bytes;
     totals_.conflicts += status.conflict ? 1 : 0;
-    if (const auto& missing = work.retention->missing(); missing && totals_.missing++ == 0) {
-      totals_.lost = InWords(*missing, dependencies_.node->metadata()->metadata.GroupText(group));
+
+    if (const auto& missing = work.retention->missing()) {
+      if (totals_.missing == 0) {
+        totals_.lost = InWords(*missing, dependencies_.node->metadata()->metadata.GroupText(group));
+      }
+      ++totals_.missing;
     }
     if (totals_.removal.ok()) totals_.removal = work.retention->removal();
     archived->emplace_hint(archived->end(), group, work.Range());
   }
+
   totals_.read_bytes = reads_->read_bytes();
   totals_.read_blocks = reads_->read_blocks();
   totals_.cache_hits = reads_->cache_hits();
@@ -116,6 +127,7 @@ void ArchiveService::Publish() {
   totals_.waiting_downloads = reads_->cache().waiting();
   reads_->SetArchivedEnds(std::move(ends));
   ReportUploads();
+
   const base::MutexLock lock(mutex_);
   published_ = totals_;
   archived_ = std::move(archived);

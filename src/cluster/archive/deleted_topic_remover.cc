@@ -52,7 +52,8 @@ void DeletedTopicRemover::Reset() {
 
 void DeletedTopicRemover::Poll() {
   const std::optional<int64_t> now_ms = dependencies_.clock->ExpiryMs();
-  if (busy_ || !listed_ || !now_ms || NowMs() < not_before_ms_) return;
+  const bool may_begin = !busy_ && listed_ && NowMs() >= not_before_ms_;
+  if (!may_begin || !now_ms) return;
   if (passed_.empty()) {
     if (!has_new_list_ && *now_ms <= next_expiry_ms_) return;
     has_new_list_ = false;
@@ -62,7 +63,8 @@ void DeletedTopicRemover::Poll() {
   dependencies_.store->List(
       archive::DeletedTopicsFolder(listed_->cluster), passed_, 1,
       [self = shared_from_this()](const absl::StatusOr<std::vector<env::ObjectInfo>>& objects) {
-        objects.ok() ? self->OnListed(*objects) : self->Fail("", objects.status());
+        if (!objects.ok()) return self->Fail("", objects.status());
+        self->OnListed(*objects);
       });
 }
 
@@ -92,7 +94,8 @@ void DeletedTopicRemover::Examine(const std::string& name, const archive::Delete
       *dependencies_.store, name,
       [self = shared_from_this(), name](const absl::StatusOr<archive::ArchivedTopic>& topic) {
         if (absl::IsNotFound(topic.status())) return self->Pass(name);
-        topic.ok() ? self->ConfirmRemoval(name, *topic) : self->Fail(name, topic.status());
+        if (!topic.ok()) return self->Fail(name, topic.status());
+        self->ConfirmRemoval(name, *topic);
       });
 }
 
@@ -121,6 +124,7 @@ void DeletedTopicRemover::RemoveFolder(const std::string& name, const std::strin
                           kind](const absl::StatusOr<std::vector<env::ObjectInfo>>& objects) {
     if (!objects.ok()) return self->Fail(name, objects.status());
     if (objects->empty()) return self->RemoveFolder(name, topic_folder, kind + 1);
+
     const auto remove = [store = self->dependencies_.store, all = *objects](
                             size_t i, archive::RequestDone done) {
       store->Delete(all[i].name, std::move(done));
@@ -132,6 +136,7 @@ void DeletedTopicRemover::RemoveFolder(const std::string& name, const std::strin
                            self->RemoveFolder(name, topic_folder, kind);
                          });
   };
+
   dependencies_.store->List(
       archive::MovedName(topic_folder, archive::kChainsFolder, archive::kPartitionFolders[kind]),
       "", env::kMaxListedObjects, on_listed);
@@ -161,7 +166,8 @@ void DeletedTopicRemover::Fail(const std::string& name, const absl::Status& stat
   walk_status_.Update(status);
   // One unreadable topic must not keep the others.
   const bool concerns_topic = absl::IsDataLoss(status) || env::IsOfflineObject(status);
-  concerns_topic && !name.empty() ? Pass(name) : EndWalk(0);
+  if (concerns_topic && !name.empty()) return Pass(name);
+  EndWalk(0);
 }
 
 void DeletedTopicRemover::EndWalk(int64_t next_expiry_ms) {
@@ -174,7 +180,11 @@ void DeletedTopicRemover::EndWalk(int64_t next_expiry_ms) {
 
   // An outage is reported separately.
   removal_ = absl::IsUnavailable(status) ? absl::OkStatus() : status;
-  status.ok() ? duty_.Cancel() : duty_.Report(status);
+  if (status.ok()) {
+    duty_.Cancel();
+  } else {
+    duty_.Report(status);
+  }
 }
 
 }  // namespace cairn::cluster

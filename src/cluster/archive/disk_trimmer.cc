@@ -91,7 +91,9 @@ void DiskTrimmer::Trim(const Due& due, const broker::HostedReplica& hosted) {
 void DiskTrimmer::OnFound(const Due& due,
                           const absl::StatusOr<std::optional<archive::LastObject>>& last) {
   const HostedPtr hosted = due.hosted.lock();
-  if (stopped_ || hosted == nullptr || !last.ok() || !*last) return End(due, last.status());
+  const bool has_object = last.ok() && last->has_value();
+  if (stopped_ || hosted == nullptr || !has_object) return End(due, last.status());
+
   const archive::ObjectSummary& summary = (*last)->tail.summary;
   const archive::ChainEnd end = summary.end;
   if (summary.chain.topic_id != hosted->spec.topic.id) {

@@ -68,16 +68,22 @@ void TopicListWriter::Poll() {
   }
   remover_->Poll();
   if (busy_) return;
-  const bool may_write = std::exchange(flushes_next_, false) || NowMs() >= next_ms_;
+  const bool may_write = flushes_next_ || NowMs() >= next_ms_;
+  flushes_next_ = false;
   if (!may_write || !IsOutdated(view)) return CleanUp();
 
   busy_ = true;
   list_duty_.MarkDue();
-  last_ ? Write(std::move(view)) : Read(view);
+  if (last_) {
+    Write(std::move(view));
+  } else {
+    Read(view);
+  }
 }
 
 bool TopicListWriter::IsOutdated(const View& view) const {
-  if (!last_ || view != written_ || !moved_.empty() || skipped_) return true;
+  const bool has_changes = view != written_ || !moved_.empty();
+  if (!last_ || has_changes || skipped_) return true;
   return last_->number > 0 && dependencies_.clock->WallMs() - last_->written_ms >= kListRefreshMs;
 }
 
@@ -190,7 +196,9 @@ void TopicListWriter::Fail(const absl::Status& status) {
 }
 
 void TopicListWriter::CleanUp() {
-  if (!last_ || written_ == nullptr || skipped_ || NowMs() < next_cleanup_ms_) return;
+  const bool has_written = last_ && written_ != nullptr && !skipped_;
+  if (!has_written || NowMs() < next_cleanup_ms_) return;
+
   if (last_->list.unread_list != 0) return ReadSkippedList();
   if (auto deleted = ChooseDeleted(); !deleted.empty()) return MoveDeleted(std::move(deleted));
   if (emptied_before_ + kKeptLists < last_->number && NowMs() >= next_emptying_ms_)

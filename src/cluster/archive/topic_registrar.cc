@@ -43,6 +43,7 @@ void TopicRegistrar::AddNewTopics(archive::StoredTopicList stored, int attempt) 
     if (number.value() >= stored.list.next_number) added.push_back(ToArchived(topic));
   }
   if (added.empty() || listed_.contains(requests_.front().first)) return Finish(absl::OkStatus());
+
   const int64_t now_ms = dependencies_.clock->WallMs();
   stored.list.Update(std::move(added), archive::TopicList::Given::kSome, now_ms);
   ++stored.number;
@@ -53,6 +54,7 @@ void TopicRegistrar::AddNewTopics(archive::StoredTopicList stored, int attempt) 
         if (absl::IsAlreadyExists(put.status()) && attempt < kMaxRegistrationAttempts)
           return self->Read(attempt + 1);
         if (!put.ok()) return self->Finish(put.status());
+
         self->paid_until_ms_ =
             std::max(self->paid_until_ms_, self->NowMs()) + kRegistrationIntervalMs;
         self->Remember(list);

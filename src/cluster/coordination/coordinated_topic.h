@@ -174,6 +174,7 @@ class CoordinatedTopic : public CoordinatorRouter {
       shard.next_settings_check_ns = now_ns + kCheckNs;
       RestoreSettings();
     }
+
     const GroupLeadership leads = LeadershipOf(partition);
     EndIfDeposed(partition, leads);
     if (!leads.serves_here) return nullptr;
@@ -182,6 +183,7 @@ class CoordinatedTopic : public CoordinatorRouter {
       error = kafka::ErrorCode::kCoordinatorNotAvailable;
       return nullptr;
     }
+
     auto log =
         routing_.node.FindPartition(routing_.topic.name, PartitionId(partition), ReadsFrom::kHere);
     if (!log.ok()) return nullptr;
@@ -194,6 +196,7 @@ class CoordinatedTopic : public CoordinatorRouter {
         }));
     shard.coordinators[partition] = coordinator;
     coordinator->Start();
+
     // Waiting clients must learn of a new leader even if no further request arrives.
     shard.scope.Every(kCheckNs, [this, partition, weak = std::weak_ptr(coordinator)] {
       EndIfDeposed(partition, LeadershipOf(partition));

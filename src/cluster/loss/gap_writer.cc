@@ -24,9 +24,12 @@ void TakeArchivedOutcomes(const archive::ArchivedEntries& object,
         std::ranges::upper_bound(object.entries, one.open.first, {},
                                  [](const log::Entry& entry) { return entry.header.end_offset(); });
     if (batch == object.entries.end()) continue;
+
     const log::EntryHeader& header = batch->header;
-    if (header.base_offset == one.open.first && header.producer_id == one.open.producer &&
-        header.producer_epoch == one.open.epoch && !header.hollow() && !header.is_marker()) {
+    const bool is_of_producer =
+        header.producer_id == one.open.producer && header.producer_epoch == one.open.epoch;
+    const bool has_records = !header.hollow() && !header.is_marker();
+    if (header.base_offset == one.open.first && is_of_producer && has_records) {
       one.archived_as_committed = !header.hidden();
     }
   }
@@ -50,10 +53,11 @@ bool GapWriter::Poll() {
       at = watched_.erase(at);
       continue;
     }
-    Attempt& attempt = (at++)->second;
+    Attempt& attempt = at->second;
+    ++at;
     const Term term = hosted->replica->published_term();
-    if (!is_ready || !hosted->serves() || (attempt.hosted.lock() == hosted && attempt.term == term))
-      continue;
+    const bool was_attempted = attempt.hosted.lock() == hosted && attempt.term == term;
+    if (!is_ready || !hosted->serves() || was_attempted) continue;
     attempt = {hosted, term};
     Begin(hosted);
   }
@@ -89,27 +93,29 @@ void GapWriter::ReadArchivedOutcomes(const Hosted& hosted, std::vector<InDoubtTr
           Append(hosted, std::move(markers));
         }));
   }
+
   if (archive_reads_ == kMaxOutcomeReads) return Retry(group);
   ++archive_reads_;
   const Offset offset = in_doubt[next].open.first;
-  archive_.ReadObject(group, offset,
-                      [this, hosted, offset, next, all = std::move(in_doubt)](
-                          const absl::StatusOr<archive::ArchivedEntries>& object) mutable {
-                        --archive_reads_;
-                        const GroupId id = hosted->spec.group;
-                        if (!object.ok() && !absl::IsNotFound(object.status()) &&
-                            core_.NowMs() - hosted->opened_ms < kArchivePatienceMs) {
-                          core_.scope.After(kGapRetryNs, [this, id] { Retry(id); });
-                          return;
-                        }
-                        // The coordinators decide the rest. Without proof of a commit, a
-                        // transaction is aborted.
-                        if (!object.ok() || object->end.offset <= offset) next = all.size();
-                        if (object.ok()) TakeArchivedOutcomes(*object, all);
-                        while (next < all.size() && all[next].open.first < object->end.offset)
-                          ++next;
-                        ReadArchivedOutcomes(hosted, std::move(all), next);
-                      });
+  archive_.ReadObject(
+      group, offset,
+      [this, hosted, offset, next,
+       all = std::move(in_doubt)](const absl::StatusOr<archive::ArchivedEntries>& object) mutable {
+        --archive_reads_;
+        const GroupId id = hosted->spec.group;
+        const bool is_unreadable = !object.ok() && !absl::IsNotFound(object.status());
+        if (is_unreadable && core_.NowMs() - hosted->opened_ms < kArchivePatienceMs) {
+          core_.scope.After(kGapRetryNs, [this, id] { Retry(id); });
+          return;
+        }
+
+        // The coordinators decide the rest. Without proof of a commit, a
+        // transaction is aborted.
+        if (!object.ok() || object->end.offset <= offset) next = all.size();
+        if (object.ok()) TakeArchivedOutcomes(*object, all);
+        while (next < all.size() && all[next].open.first < object->end.offset) ++next;
+        ReadArchivedOutcomes(hosted, std::move(all), next);
+      });
 }
 
 void GapWriter::Append(const Hosted& hosted, std::vector<log::Batch> markers) {
@@ -119,6 +125,7 @@ void GapWriter::Append(const Hosted& hosted, std::vector<log::Batch> markers) {
     core_.scope.After((next.ok() ? 10 : 1) * kGapRetryNs, [this, group] { Retry(group); });
     // The attempt is repeated, and `cluster why` names the partition until its gap is committed.
     if (!next.ok()) return;
+
     core_.Event(EventLevel::kWarn, "offsets skipped after an accepted loss",
                 {{"group", core_.metadata()->metadata.GroupText(group)},
                  {"next_offset", base::StrCat(next->value())},

@@ -42,6 +42,7 @@ void AddEndOf(const consensus::RaftReplica& replica, const broker::HostedReplica
               Term announced, ReplicaEnds& ends) {
   const consensus::ReplicaStatus status = replica.Status();
   if (!status.open) return;
+
   ReplicaEnd end{
       .group = replica.group(),
       .last = {status.last_term, status.last_index},
@@ -49,6 +50,7 @@ void AddEndOf(const consensus::RaftReplica& replica, const broker::HostedReplica
       .awaits_lost_entries = replica.awaits_lost_entries() || replica.awaits_forgotten_entries(),
       .voters = VotersOf(status.configuration),
       .term = std::max(status.term, announced)};
+
   const auto term_at = [&replica](Index index) { return replica.TermAt(index); };
   end.history = ReplicaHistory{
       .went_back = replica.went_back(),
@@ -56,6 +58,7 @@ void AddEndOf(const consensus::RaftReplica& replica, const broker::HostedReplica
       .configuration_index = status.configuration_index,
       .committed = replica.went_back() ? Index() : replica.known_committed(),
       .terms = EncodeTerms(ListTerms(status.first_index, status.last_index, term_at))};
+
   if (hosted != nullptr && hosted->partition != nullptr && !replica.serves()) {
     end.committed_end.emplace(static_cast<int64_t>(hosted->partition->committed_end().value()));
     for (const auto& producer : hosted->partition->OpenAtEnd()) {
@@ -96,7 +99,8 @@ struct LossAcceptance::Round {
     if (done) Finish(ShuttingDown());
   }
   void Finish(absl::StatusOr<std::vector<LossDecision>> result) {
-    std::exchange(done, nullptr)(std::move(result));
+    Done respond = std::exchange(done, nullptr);
+    respond(std::move(result));
   }
 
   Request request;
@@ -146,6 +150,7 @@ void LossAcceptance::ListEnds(absl::AnyInvocable<void(absl::StatusOr<ReplicaEnds
     return replica->awaits_lost_entries() || replica->leader() == NodeId() || replica->conflict();
   });
   replicas.resize(std::min(replicas.size(), kMaxListedEnds));
+
   ReplicaEnds first{loader_.Waiting()};
   if (core_.readmission->is_starting()) first.is_starting.emplace(true);
   auto stamp = [this, then = std::move(done)](ReplicaEnds listed) mutable {
@@ -155,6 +160,7 @@ void LossAcceptance::ListEnds(absl::AnyInvocable<void(absl::StatusOr<ReplicaEnds
   };
   const base::Gather<ReplicaEnds> ends(
       env::On(core_.host->opener(kControllerGroup), std::move(stamp)), std::move(first));
+
   for (const auto& replica : replicas) {
     const Term announced = core_.leaders.Find(replica->group()).term;
     core_.host->executors(replica->group())
@@ -207,7 +213,8 @@ void LossAcceptance::MarkLoss(const ReplicaEnd& best, LossChoice choice,
     if (!written.ok()) return then(written);
     if (group == kControllerGroup) {
       commands_.SkipLostProducerIds();
-      return replica->went_back() ? replica->Reload(std::move(then)) : then(absl::OkStatus());
+      if (replica->went_back()) return replica->Reload(std::move(then));
+      return then(absl::OkStatus());
     }
     core_.arranger->Reopen(group);
     then(absl::OkStatus());
@@ -273,6 +280,7 @@ void LossAcceptance::Accept(Request request, Done done) {
   status.Update(
       Require(view->metadata, chooses ? feature::kRollbacks : feature::kAcceptLoss, absent));
   if (!status.ok()) return done(std::move(status));
+
   std::optional<TopicNumber> only;
   if (!request.topic.empty()) {
     const Topic* const topic = view->metadata.FindTopic(request.topic);
@@ -283,6 +291,7 @@ void LossAcceptance::Accept(Request request, Done done) {
     }
     only = topic->number;
   }
+
   const auto round = std::make_shared<Round>(std::move(request), std::move(done));
   round->is_supported = Require(view->metadata, feature::kLossGaps, absent).ok();
   round->only = only;
@@ -326,8 +335,9 @@ void LossAcceptance::Plan(const SharedRound& round, int64_t deadline_ms) {
 
 void LossAcceptance::CompareArchive(const SharedRound& round, size_t first) {
   std::vector<LossDecision>& decisions = round->decisions;
-  if (first == decisions.size() || !round->is_supported || !round->request.choice.loads_archive)
-    return NameTransactions(round);
+  const bool uses_archive = round->is_supported && round->request.choice.loads_archive;
+  if (first == decisions.size() || !uses_archive) return NameTransactions(round);
+
   const size_t end = std::min(first + kArchiveLookupsAtOnce, decisions.size());
   const base::Gather<bool> compared(
       [this, round, end](bool /*unused*/) { CompareArchive(round, end); });
@@ -342,8 +352,9 @@ void LossAcceptance::CompareArchive(const SharedRound& round, size_t first) {
             [round, &decision](bool /*unused*/, const absl::StatusOr<LossArchive::Range>& chain) {
               if (!chain.ok()) {
                 decision.archive_error = std::string(chain.status().message());
-                if (!absl::IsDataLoss(chain.status()) && !absl::IsOutOfRange(chain.status()))
-                  round->store_failure = decision.archive_error;
+                const bool affects_all_groups =
+                    !absl::IsDataLoss(chain.status()) && !absl::IsOutOfRange(chain.status());
+                if (affects_all_groups) round->store_failure = decision.archive_error;
               } else if (archive::IsAhead(chain->end, decision.end.last.term,
                                           decision.end.last.index)) {
                 decision.archived_end = chain->end.offset;
@@ -384,10 +395,13 @@ void LossAcceptance::SendNotices(const SharedRound& round) {
     }
     if (one.continues()) continuing[one.end.group] = &one;
   }
+
   const base::Gather<absl::Status> noted(
       core_.scope.Bind([this, round](const absl::Status& status) {
-        status.ok() ? Announce(round) : round->Finish(status);
+        if (!status.ok()) return round->Finish(status);
+        Announce(round);
       }));
+
   for (const auto& [node, ends] : round->ends) {
     LossNotice notice{.choice = round->request.choice};
     for (const ReplicaEnd& end : ends.replicas) {
@@ -395,6 +409,7 @@ void LossAcceptance::SendNotices(const SharedRound& round) {
       if (found == continuing.end()) continue;
       const LossDecision& decision = *found->second;
       notice.groups.push_back(end.group);
+
       if (Contains(decision.rebuilt, node)) {
         if (!notice.rebuilt) notice.rebuilt.emplace();
         notice.rebuilt->push_back(decision.end);
@@ -407,6 +422,7 @@ void LossAcceptance::SendNotices(const SharedRound& round) {
         notice.elected.push_back(decision.end);
       }
     }
+
     if (notice.groups.empty()) continue;
     core_.CallNode<calls::NoteLoss>(
         node, std::move(notice),
@@ -422,17 +438,20 @@ void LossAcceptance::Announce(const SharedRound& round) {
       if (round->ends.contains(voter)) accepted[voter].replicas.push_back(decision.end);
     }
   }
+
   std::optional<RecoverPartitions> recovery = RecoveryOf(round->decisions);
   const base::Gather<absl::Status> announced(
       core_.scope.Bind([this, round](const absl::Status& status) {
-        status.ok() ? AwaitGaps(round, core_.NowMs() + kGapWaitMs) : round->Finish(status);
+        if (!status.ok()) return round->Finish(status);
+        AwaitGaps(round, core_.NowMs() + kGapWaitMs);
       }));
   if (recovery) {
     // A node that the operator has given up, and that could not apply the command, is fenced too.
     const auto view = core_.metadata();
     for (const NodeId node : round->request.without) {
-      if (view->metadata.FindNode(node) != nullptr && !Contains(recovery->nodes, node) &&
-          !Supports(view->metadata, node, recovery->Needs())) {
+      const bool is_unlisted =
+          view->metadata.FindNode(node) != nullptr && !Contains(recovery->nodes, node);
+      if (is_unlisted && !Supports(view->metadata, node, recovery->Needs())) {
         recovery->nodes.push_back(node);
       }
     }
@@ -442,6 +461,7 @@ void LossAcceptance::Announce(const SharedRound& round) {
           all.Update(applied.status());
         }));
   }
+
   for (auto& [node, of_node] : accepted) {
     core_.CallNode<calls::AcceptEnds>(
         node, std::move(of_node),
@@ -457,12 +477,14 @@ void LossAcceptance::AwaitGaps(const SharedRound& round, int64_t deadline_ms) {
     if (one.continues() && one.next_offset > one.kept_end())
       gaps[one.source][one.end.group] = one.next_offset;
   }
+
   const base::Gather<size_t> missing(core_.scope.Bind([this, round, deadline_ms](size_t count) {
     if (count == 0 || core_.NowMs() >= deadline_ms)
       return round->Finish(std::move(round->decisions));
     core_.scope.After(kReopenPolling.interval_ns,
                       [this, round, deadline_ms] { AwaitGaps(round, deadline_ms); });
   }));
+
   // The operator's next look at a lag must not count the gap.
   const auto view = core_.metadata();
   for (const auto& [node, of_node] : gaps) {
@@ -470,6 +492,7 @@ void LossAcceptance::AwaitGaps(const SharedRound& round, int64_t deadline_ms) {
       if (IsGapUnrecorded(view->metadata, group, end)) ++*missing;
     }
   }
+
   for (auto& [node, of_node] : gaps) {
     auto count_missing = [due = std::move(of_node)](size_t& count,
                                                     const absl::StatusOr<ReplicaEnds>& ends) {

@@ -13,9 +13,10 @@ absl::StatusOr<std::pair<std::shared_ptr<ArchiveReads>, std::string>> LossArchiv
   const auto view = core_.metadata();
   const Metadata& metadata = view->metadata;
   const Topic* const topic = metadata.FindTopic(TopicOf(group));
-  if (topic == nullptr || (!core_.options.has_archive && metadata.archive_store.is_nil()))
-    return absl::NotFoundError("the group has no archive");
+  const bool has_no_archive = !core_.options.has_archive && metadata.archive_store.is_nil();
+  if (topic == nullptr || has_no_archive) return absl::NotFoundError("the group has no archive");
   if (!core_.options.has_archive) return NoArchive(topic->name);
+
   auto reads = core_.archive_reads();
   if (reads == nullptr) return absl::UnavailableError("the archive is not open yet");
   return std::pair(std::move(reads),
@@ -30,13 +31,17 @@ void LossArchive::FindRange(GroupId group, Offset log_end, RangeDone done) const
   const auto chain = Locate(group);
   if (absl::IsNotFound(chain.status())) return core_.scope.Bind(std::move(done))(Range());
   if (!chain.ok()) return core_.scope.Bind(std::move(done))(chain.status());
+
   const auto once =
       [pending = std::make_shared<RangeDone>(std::move(done))](absl::StatusOr<Range> range) {
-        if (*pending) std::exchange(*pending, nullptr)(std::move(range));
+        if (!*pending) return;
+        RangeDone respond = std::exchange(*pending, nullptr);
+        respond(std::move(range));
       };
   core_.scope.After(kTimeoutNs, [once] {
     once(absl::DeadlineExceededError("the object store does not respond"));
   });
+
   const bool may_have_base =
       broker::MayLackRecords(core_.metadata()->metadata.FindTopic(TopicOf(group))->settings);
   const auto on_last = [=, this](const absl::StatusOr<std::optional<archive::LastObject>>& last) {

@@ -15,7 +15,10 @@ namespace cairn::cluster {
 void LossLoader::Prepare(broker::ReplicaSpec spec, Open open) {
   const auto mark = core_.stable->AcceptedLossOf(spec.group);
   spec.may_open = mark.status();
-  if (!mark.ok() || (mark->term == Term() && spec.forced.term == Term())) return open(spec);
+  if (!mark.ok()) return open(spec);
+  const bool has_loss = mark->term != Term() || spec.forced.term != Term();
+  if (!has_loss) return open(spec);
+
   core_.scope.Post([this, load = std::make_shared<Load>(Load{
                               .spec = std::move(spec), .open = std::move(open), .mark = *mark})] {
     Inspect(load);
@@ -37,6 +40,7 @@ void LossLoader::Inspect(const SharedLoad& load) {
   const auto view = core_.metadata();
   const bool is_supported = Has(view->metadata, feature::kLossGaps);
   const bool leaves_gap = choices_[group].leaves_gap && TakesLossGap(view->metadata, group);
+
   const auto inspect = [this, load, group, is_supported, leaves_gap](
                            log::Log& log, const consensus::CoreState& state) {
     load->log = {.group = group,
@@ -45,11 +49,13 @@ void LossLoader::Inspect(const SharedLoad& load) {
                  .awaits_archive = true};
     const Term forced = load->spec.forced.term;
     if (!is_supported || state.term >= forced || load->mark.term == forced) return absl::OkStatus();
+
     load->mark = LossMark(forced, log.end_offset(), leaves_gap);
     consensus::StableStore::Changes changes(group);
     changes.SetAcceptedLoss(load->mark);
     return core_.stable->WriteNow(std::move(changes));
   };
+
   Edit(load, inspect, [this, load, group](const absl::Status& inspected) {
     // A corrupt log is opened for its repair, and then prepared again.
     if (!absl::IsDataLoss(inspected)) load->spec.may_open = inspected;
@@ -92,15 +98,18 @@ void LossLoader::LoadFrom(const SharedLoad& load, Offset offset) {
         if (absl::IsNotFound(read.status()) && load->start >= load->archived_end)
           return Finish(load, absl::OkStatus());
         if (!read.ok()) return Finish(load, read.status());
+
         const Offset first = read->entries.front().header.base_offset;
         const Offset end = read->end.offset;
         const auto extend = [load, offset, first, end, object = *std::move(read)](
                                 log::Log& log, const consensus::CoreState&) -> absl::Status {
           CAIRN_ASSIGN_OR_RETURN(const bool continues, archive::ExtendLog(log, object));
-          if (!continues && !load->matched && first != Offset() && first <= load->start) {
+          const bool covers_start = first != Offset() && first <= load->start;
+          if (!continues && !load->matched && covers_start) {
             load->matched = true;
             return archive::RestartLog(log, object);
           }
+
           const bool has_hole =
               load->matched ? !continues || end <= offset : !continues && first == Offset();
           load->matched = continues;
@@ -108,9 +117,10 @@ void LossLoader::LoadFrom(const SharedLoad& load, Offset offset) {
           return absl::NotFoundError(
               base::StrCat("the archive lacks entries at offset ", offset.value()));
         };
+
         Edit(load, extend, [this, load, first, end](const absl::Status& extended) {
-          if (!extended.ok() || (load->matched && end >= load->archived_end))
-            return Finish(load, extended);
+          const bool is_complete = load->matched && end >= load->archived_end;
+          if (!extended.ok() || is_complete) return Finish(load, extended);
           // The log may end with uncommitted entries, which an earlier object replaces.
           LoadFrom(load, load->matched ? end : first - 1);
         });

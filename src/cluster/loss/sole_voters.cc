@@ -41,11 +41,16 @@ std::string SoleVoterTrouble(const Metadata& metadata, const broker::ReplicaHost
   std::vector<GroupId> blocked;
   for (const auto& hosted : host.Troubled()) {
     const GroupId group = hosted->spec.group;
-    if (hosted->replica == nullptr || !hosted->replica->recovered_alone() || !hosted->serves() ||
-        ReplicatedTopicOf(metadata, group) == nullptr)
-      continue;
-    (AdmitOnOneDisk(metadata, group).ok() ? at_risk : blocked).push_back(group);
+    const bool serves_alone =
+        hosted->replica != nullptr && hosted->replica->recovered_alone() && hosted->serves();
+    if (!serves_alone || ReplicatedTopicOf(metadata, group) == nullptr) continue;
+    if (AdmitOnOneDisk(metadata, group).ok()) {
+      at_risk.push_back(group);
+    } else {
+      blocked.push_back(group);
+    }
   }
+
   std::string lines;
   const auto add = [&](const std::vector<GroupId>& groups, std::string_view consequence) {
     if (groups.empty()) return;

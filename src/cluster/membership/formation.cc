@@ -77,10 +77,12 @@ void Formation::OnAnswers(const Answers& answers, bool wanted_vote) {
     if (answer.expect != dependencies_.expect) {
       mismatch = base::StrCat("; ", address, " does not count, because its bootstrap_expect is ",
                               answer.expect);
-    } else if ((answer.votes || !wanted_vote) && nodes.insert(answer.node).second) {
-      addresses.insert(address);
+    } else if (answer.votes || !wanted_vote) {
+      const bool is_new = nodes.insert(answer.node).second;
+      if (is_new) addresses.insert(address);
     }
   }
+
   if (nodes.size() < dependencies_.expect) {
     return Wait(
         base::StrCat(nodes.size(), " of ", dependencies_.expect, " nodes have met", mismatch));
@@ -89,7 +91,9 @@ void Formation::OnAnswers(const Answers& answers, bool wanted_vote) {
     if (*nodes.begin() == self && VoteFor(self)) return Ask(addresses, /*wants_vote=*/true);
     return Wait("another node is about to form it");
   }
-  if (vote_ != self || dependencies_.clock->MonotonicNs() > vote_ends_ns_ - kFormationVoteNs / 2) {
+
+  const bool is_late = dependencies_.clock->MonotonicNs() > vote_ends_ns_ - kFormationVoteNs / 2;
+  if (vote_ != self || is_late) {
     return Wait("the votes of the other nodes came too late");
   }
   Stop();
@@ -97,7 +101,10 @@ void Formation::OnAnswers(const Answers& answers, bool wanted_vote) {
 }
 
 void Formation::Wait(const std::string& why) {
-  if (std::exchange(waits_for_, why) != why) dependencies_.on_wait(why);
+  if (waits_for_ != why) {
+    waits_for_ = why;
+    dependencies_.on_wait(why);
+  }
   scope_.After(kFormationPollNs, [this] { Poll(); });
 }
 

@@ -27,7 +27,9 @@ bool GossipMembership::AdmitsPool(std::span<const Candidate> members,
   for (const Candidate& member : members) {
     if (!filter_.IsStranger(member.tags)) continue;
     if (!cluster_.is_nil()) NameStranger(member);
-    if (is_sought && (member.address == *dialled || members.size() == 1)) {
+    const bool is_at_sought_address =
+        is_sought && (member.address == *dialled || members.size() == 1);
+    if (is_at_sought_address) {
       strangers_at_[sought->first] = TagOf(member.tags, kRpcAddressTag);
     }
   }

@@ -103,7 +103,9 @@ void MetadataGate::Confirm(Done done) {
 }
 
 void MetadataGate::BeginBarrier() {
-  std::ranges::move(std::exchange(queued_, {}), std::back_inserter(covered_));
+  std::ranges::move(queued_, std::back_inserter(covered_));
+  queued_.clear();
+
   const View view = dependencies_.controller->view();
   if (IsCurrentAlone(*view)) return Finish(view);
   asked_ = NodeToAsk(view->metadata);
@@ -116,7 +118,8 @@ void MetadataGate::BeginBarrier() {
         dependencies_.peers->Call<calls::RunCommand>(
             asked_, ChangeSettings(),
             scope_.Bind([this](const absl::StatusOr<CommandResponse>& committed) {
-              committed.ok() ? AwaitApplied(committed->applied) : Retry(committed.status());
+              if (!committed.ok()) return Retry(committed.status());
+              AwaitApplied(committed->applied);
             }));
       }));
 }

@@ -63,10 +63,13 @@ ArchiveReferences::ArchiveReferences(NodeCore& core)
       core.scope, [this](NodeId from, const LoadRequest& request, auto respond) {
         const Received received{from, request.group, ToReference(request)};
         const consensus::EntriesReference& reference = received.reference;
-        if (reference.count == 0 || reference.count > consensus::kMaxEntriesPerMessage ||
-            reference.prev_index.value() > INT64_MAX) {
+        const bool is_possible = reference.count != 0 &&
+                                 reference.count <= consensus::kMaxEntriesPerMessage &&
+                                 reference.prev_index.value() <= INT64_MAX;
+        if (!is_possible) {
           return respond(absl::InvalidArgumentError("a reference to an impossible range"));
         }
+
         const int64_t delay_ms = reference.throttled ? core_.copies.DelayMs(core_.NowMs()) : 0;
         ResultDone done = [answer = std::move(respond)](ReferenceResult result) mutable {
           answer(LoadAnswer{static_cast<int8_t>(result)});
@@ -84,11 +87,9 @@ Offset ArchiveReferences::ArchivedEnd(GroupId group) const {
   if (reads == nullptr) return {};
   const auto view = core_.metadata();
   const Topic* const topic = view->metadata.FindTopic(TopicOf(group));
+  if (topic == nullptr || !Has(view->metadata, feature::kArchiveReferences)) return {};
   // The archive of a compacted topic has records that the replicas have dropped (docs/adr/0028).
-  if (topic == nullptr || broker::MayLackRecords(topic->settings) ||
-      broker::IsInternalName(topic->name) || !Has(view->metadata, feature::kArchiveReferences)) {
-    return {};
-  }
+  if (broker::MayLackRecords(topic->settings) || broker::IsInternalName(topic->name)) return {};
   return reads->ArchivedEnd(group);
 }
 
@@ -138,6 +139,7 @@ void ArchiveReferences::Deliver(const Received& received, std::vector<log::Entry
     return done(Refuse(received.group,
                        absl::DataLossError("the archived entries differ from the leader's")));
   }
+
   size_t bytes = 0;
   for (const log::Entry& entry : entries) bytes += entry.size_bytes();
   consensus::Message message = consensus::AppendEntries{.term = reference.term,
@@ -150,11 +152,13 @@ void ArchiveReferences::Deliver(const Received& received, std::vector<log::Entry
   if (const absl::Status sane = consensus::CheckMessage(message); !sane.ok()) {
     return done(Refuse(received.group, sane));
   }
+
   const auto hosted = core_.host->Find(received.group);
   // A node that has ended ignores all Raft messages.
   if (hosted == nullptr || hosted->replica == nullptr || core_.ended) {
     return done(ReferenceResult::kBusy);
   }
+
   if (reference.throttled) core_.copies.Charge(bytes, core_.NowMs());
   core_.host->counters().raft.loaded_entry_bytes.Add(bytes);
   // The answer waits for the replica, so that the leader's next heartbeat finds the entries there.

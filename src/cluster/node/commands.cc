@@ -61,11 +61,13 @@ absl::Status CheckSpaceFor(const Metadata& metadata, const Observed& observed, i
     const PartitionInfo* const partition = metadata.FindPartition(group);
     const GroupView* const view = observed.FreshViewOf(group, now_ms);
     const uint64_t bytes = LogBytesOf(observed, group).value_or(0);
+
     for (const NodeId node : target.replicas) {
       const bool has_copy = partition == nullptr || Contains(partition->replicas, node) ||
                             (view != nullptr && view->configuration.Contains(node));
       // Apply rejects an unknown node.
       if (has_copy || !observed.Of(node).free_bytes) continue;
+
       if (observed.Of(node).disk_failed_ms) {
         return absl::FailedPreconditionError(
             base::StrCat("the disk of ", metadata.NodeText(node),
@@ -172,12 +174,14 @@ void Commands::Begin(Command command, CommitOptions options, OutcomeDone done) {
     lease.reset();
     then(std::move(outcome));
   };
+
   options.timeout_ns = std::clamp<int64_t>(options.timeout_ns, 0, kMaxCommitTimeoutNs);
   const int64_t deadline_ns = core_.dependencies.clock->MonotonicNs() + options.timeout_ns;
   std::vector<Command> steps = StepsOf(core_.metadata()->metadata, std::move(command));
   if (steps.size() == 1 && !options.dry_run) {
     return CommitSteps(std::move(steps), 0, deadline_ns, std::move(done));
   }
+
   // A starting node knows only its last snapshot, by which no command can be judged.
   pending_.WhenInformed(deadline_ns, [this, all = std::move(steps), options, deadline_ns,
                                       then = std::move(done)](absl::Status informed) mutable {
@@ -260,16 +264,18 @@ void Commands::RunHere(Command command, Origin origin, Controller::Done done) {
 void Commands::Propose(Command command, const Origin& origin, Controller::Done done) {
   // The sender of a request from an earlier term may have repeated it since.
   const consensus::RaftReplica& replica = core_.controller->replica();
-  if (!origin.request_id.empty() &&
-      (!replica.is_leader() || replica.published_term() != origin.term)) {
+  const bool leads_same_term = replica.is_leader() && replica.published_term() == origin.term;
+  if (!origin.request_id.empty() && !leads_same_term) {
     return done(core_.NoLeader(kControllerGroup), Offset());
   }
+
   if (const std::optional<Command> jump = ChooseProducerIdJump(command)) {
     return ProposeAfterJump(*jump, std::move(command), origin, std::move(done));
   }
   if (absl::Status status = Complete(core_.metadata()->metadata, command); !status.ok()) {
     return done(std::move(status), Offset());
   }
+
   if (AddsPartitions(command) || std::holds_alternative<cluster::DeleteRecords>(command)) {
     done = [this, done = std::move(done)](absl::StatusOr<CommandResult> result,
                                           Offset applied) mutable {
@@ -282,6 +288,7 @@ void Commands::Propose(Command command, const Origin& origin, Controller::Done d
           });
     };
   }
+
   if (const auto* reassign = std::get_if<Reassign>(&command)) {
     done = [this, moves = MovesOf(core_.metadata()->metadata, *reassign), then = std::move(done)](
                absl::StatusOr<CommandResult> result, Offset applied) mutable {
@@ -291,6 +298,7 @@ void Commands::Propose(Command command, const Origin& origin, Controller::Done d
       then(std::move(result), applied);
     };
   }
+
   core_.controller->Propose(command, origin.request_id, std::move(done));
 }
 
@@ -371,11 +379,13 @@ absl::Status Commands::Complete(const Metadata& metadata, Command& command) cons
   // Only the controller has the reports of the leaders. A dry run elsewhere cannot check them.
   const bool is_controller = core_.controller->replica().is_leader();
   const Observed& observed = core_.supervisor->observed();
+
   const auto answers = [this](NodeId node) {
     const auto& seen = core_.supervisor->observed().nodes;
     const auto found = seen.find(node);
     return node == core_.id() || (found != seen.end() && found->second.reachable);
   };
+
   const auto ready_nodes = [&] {
     std::set<NodeId> candidates;
     for (const auto& [node, info] : metadata.nodes) {
@@ -388,6 +398,7 @@ absl::Status Commands::Complete(const Metadata& metadata, Command& command) cons
                   [&](NodeId node) { return observed.Of(node).disk_failed_ms.has_value(); });
     return writable.empty() ? candidates : writable;
   };
+
   const auto place_more = [&](const Topic& topic, NewReplicas& partitions) -> absl::Status {
     if (IsPlaced(partitions)) return absl::OkStatus();
     CAIRN_ASSIGN_OR_RETURN(partitions, PlaceMore(metadata, ready_nodes(), topic,
@@ -395,6 +406,7 @@ absl::Status Commands::Complete(const Metadata& metadata, Command& command) cons
                                                  core_.supervisor->observed()));
     return absl::OkStatus();
   };
+
   if (auto* topic = std::get_if<cluster::CreateTopic>(&command)) {
     topic->time_ms = now;
     if (topic->restored_from.empty()) {

@@ -74,6 +74,7 @@ absl::Status Joining::EnterCluster() {
   const auto& stored = core_.directory->identity();
   awaited_at_start_ = stored.awaited;
   ExpectInGossip(stored.has_joined() ? stored.cluster_id : stored.awaited);
+
   if (core_.directory->identity().has_joined()) {
     // The cluster keeps the node's previous description.
     if (!described.ok()) {
@@ -84,6 +85,7 @@ absl::Status Joining::EnterCluster() {
     return steps_.start_member(core_.directory->identity().node == kFirstNode ? kFirstNode
                                                                               : NodeId());
   }
+
   CAIRN_RETURN_IF_ERROR(described);
   const base::Uuid awaited = core_.directory->identity().awaited;
   const uint32_t expect = core_.options.bootstrap_expect;
@@ -95,6 +97,7 @@ absl::Status Joining::EnterCluster() {
     steps_.start_transport(Identity());
     return steps_.start_member(kFirstNode);
   }
+
   steps_.start_transport(Identity());
   Joiner::Dependencies with;
   with.peers = &core_.peers;
@@ -118,6 +121,7 @@ absl::Status Joining::EnterCluster() {
                 {{"address", address}, {"error", std::string(why.message())}});
   };
   with.heard = [this](const base::Uuid& cluster) { OnClusterHeard(cluster); };
+
   if (!awaited.is_nil()) {
     core_.Event(EventLevel::kInfo, "waiting to join the cluster that was discovered earlier",
                 {{"cluster", awaited.ToString()},
@@ -128,6 +132,7 @@ absl::Status Joining::EnterCluster() {
     founding_ = true;
     with.found_after_ns = core_.options.found_after_ms * 1'000'000;
   }
+
   joiner_ = std::make_shared<Joiner>(std::move(with));
   if (may_found && !founds_alone) AwaitExpectedNodes();
   joiner_->Start();
@@ -142,6 +147,7 @@ void Joining::AwaitExpectedNodes() {
     }
     return all;
   };
+
   formation_ = std::make_shared<Formation>(Formation::Dependencies{
       .peers = &core_.peers,
       .executor = &core_.host->opener(kControllerGroup),
@@ -246,7 +252,8 @@ void Joining::OnClusterMet(const consensus::PeerIdentity& peer, const consensus:
                             MatchIdentities(options.cluster_identity, peer.cluster_identity) !=
                                 IdentityMatch::kDifferent;
     if (choice == ClusterChoice::kUnproven && !is_awaited) return OnUnprovenCall(peer);
-    if (peer.address.empty() || (choice != ClusterChoice::kOwn && !is_awaited)) return;
+    const bool may_join = choice == ClusterChoice::kOwn || is_awaited;
+    if (peer.address.empty() || !may_join) return;
     founding_ = false;
     return joiner_->HeardMember(peer.cluster, peer.address);
   }
@@ -277,7 +284,9 @@ void Joining::OnUnprovenCall(const consensus::PeerIdentity& peer) {
   constexpr int64_t kUsualJoinNs = 10'000'000'000;
   const int64_t now_ns = core_.dependencies.clock->MonotonicNs();
   if (!first_call_ns_) first_call_ns_ = now_ns;
-  if (now_ns - *first_call_ns_ < kUsualJoinNs || std::exchange(has_reported_call_, true)) return;
+  if (now_ns - *first_call_ns_ < kUsualJoinNs || has_reported_call_) return;
+
+  has_reported_call_ = true;
   core_.Event(EventLevel::kWarn, "a cluster expects a member here, but no join address leads to it",
               {{"cluster", peer.cluster.ToString()},
                {"caller", peer.address},
@@ -313,6 +322,7 @@ void Joining::GreetOthers() {
                                                         .clock = core_.dependencies.clock,
                                                         .random = core_.dependencies.random});
   }
+
   std::set<std::string> strange;
   for (std::string& address : core_.JoinCandidates()) strange.insert(std::move(address));
   if (!registration_.former_address().empty()) strange.insert(registration_.former_address());
@@ -322,11 +332,13 @@ void Joining::GreetOthers() {
       strange.erase(info.description.rpc_address);
     }
   }
+
   const bool alone = core_.LeaderOf(kControllerGroup).value() == 0;
   if (alone) {
     // A node that introduced itself may know the leader's address.
     for (std::string& address : core_.addresses.Met()) strange.insert(std::move(address));
   }
+
   strange.erase(core_.options.description.rpc_address);
   greeter_->Poll(std::move(strange), alone);
 }

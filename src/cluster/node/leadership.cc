@@ -54,6 +54,7 @@ void Leadership::Transfer(std::string_view topic, PartitionId partition, NodeId 
   const Topic* info = view->metadata.FindTopic(topic);
   if (info == nullptr)
     return done(core_.NoLeader(kControllerGroup));  // the topic was deleted meanwhile
+
   const auto index = static_cast<size_t>(partition.value());
   const GroupId group = info->group(index);
   std::vector<NodeId> replicas = info->partitions[index].replicas;
@@ -64,6 +65,7 @@ void Leadership::Transfer(std::string_view topic, PartitionId partition, NodeId 
   }
   const auto at = std::find(replicas.begin(), replicas.end(), to);
   if (at == replicas.end()) return done(NotAReplica(view->metadata, to, group, replicas));
+
   if (view->metadata.FindNode(to)->demoted) {
     return done(absl::FailedPreconditionError(
         base::StrCat(view->metadata.NodeText(to), " is demoted; `cairn cluster resume ",
@@ -73,9 +75,12 @@ void Leadership::Transfer(std::string_view topic, PartitionId partition, NodeId 
     return done(absl::FailedPreconditionError(view->metadata.NodeText(to) +
                                               " is not in sync: its disk is full or failing"));
   }
+
   if (at == replicas.begin()) {
-    return options.dry_run ? done(to) : TransferGroup(group, to, std::move(done));
+    if (options.dry_run) return done(to);
+    return TransferGroup(group, to, std::move(done));
   }
+
   // The first replica is the preferred leader. Without the rotation, leadership would move back at
   // once.
   std::rotate(replicas.begin(), at, at + 1);

@@ -33,8 +33,10 @@ absl::Status CheckAllOnDisk(const absl::StatusOr<std::string>& answer,
     const auto row =
         std::ranges::find(report.partitions, partition.group, &PartitionArchive::group);
     const bool reported = row != report.partitions.end();
-    if (reported && (row->log_start <= partition.deleted_before || row->archived.end == Offset()))
-      continue;
+    const bool has_all_on_disk =
+        reported && (row->log_start <= partition.deleted_before || row->archived.end == Offset());
+    if (has_all_on_disk) continue;
+
     if (!reported || !row->archived.start) {
       return absl::UnavailableError(
           base::StrCat("the leader of ", partition.name,
@@ -95,11 +97,12 @@ void Node::AlterTopic(std::string name, TopicChange change, const CommitOptions&
     absl::Status may = CheckMayTrim(topic->settings, broker::Apply(topic->settings, filled));
     if (!may.ok()) return done(std::move(may));
   }
+
   PartitionsByLeader leaders;
+  const bool begins_compaction = topic != nullptr && !broker::IsCompacted(topic->settings) &&
+                                 broker::IsCompacted(broker::Apply(topic->settings, settings));
   // Disks are trimmed only once the cluster has named its store.
-  if (topic != nullptr && !view->metadata.archive_store.is_nil() &&
-      !broker::IsCompacted(topic->settings) &&
-      broker::IsCompacted(broker::Apply(topic->settings, settings))) {
+  if (begins_compaction && !view->metadata.archive_store.is_nil()) {
     for (size_t i = 0; i < topic->partitions.size(); ++i) {
       const GroupId group = topic->group(i);
       leaders[LeaderOf(group)].push_back({.group = group,
@@ -107,6 +110,7 @@ void Node::AlterTopic(std::string name, TopicChange change, const CommitOptions&
                                           .deleted_before = topic->partitions[i].deleted_before});
     }
   }
+
   AskLeadersToCompact(*reports_, std::move(leaders),
                       [this, altered = std::move(name), wanted = std::move(change), options,
                        then = std::move(done)](absl::Status status) mutable {

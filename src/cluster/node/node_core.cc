@@ -44,7 +44,8 @@ absl::Status NodeCore::AsUnreachable(NodeId node, const absl::Status& unanswered
   const bool silent = absl::IsUnavailable(unanswered) || absl::IsDeadlineExceeded(unanswered);
   const auto info = base::GetErrorInfo(unanswered);
   // Pass on real answers, including "the archive is unreachable".
-  if (!silent || (info && info->reason == base::reason::kArchiveUnreachable)) return unanswered;
+  const bool is_about_archive = info && info->reason == base::reason::kArchiveUnreachable;
+  if (!silent || is_about_archive) return unanswered;
   return base::MakeError(
       absl::StatusCode::kUnavailable,
       base::StrCat(NodeText(node), " does not answer: ", base::StdView(unanswered.message())),
@@ -218,6 +219,7 @@ absl::Status NodeCore::NoLeader(GroupId group) const {
   const auto view = metadata();
   std::string why =
       base::StrCat(view->metadata.GroupText(group), " currently has no leader; try again");
+
   if (group == kControllerGroup) {
     if (member) {
       const auto damages = controller->replica().log()->damages();
@@ -240,9 +242,11 @@ absl::Status NodeCore::NoLeader(GroupId group) const {
           "start all nodes; if that does not help, see `cairn cluster accept-loss`",
           base::reason::kNotLeader);
     }
+
     if (const std::vector<NodeId> missing = answering.missing_voters(); !missing.empty()) {
       return LostMajorityError(view->metadata, missing, answering.heard());
     }
+
     why = "the cluster currently has no controller; try again";
     for (const auto& [node, what] : shortages.Now(NowMs())) {
       for (const absl::string_view cause : absl::StrSplit(what, '\n')) {
@@ -254,7 +258,9 @@ absl::Status NodeCore::NoLeader(GroupId group) const {
 }
 
 void NodeCore::End(NodeEnd end, const std::string& why) {
-  if (ended.exchange(true) || stopping) return;
+  const bool had_ended = ended.exchange(true);
+  if (had_ended || stopping) return;
+
   restarts = end == NodeEnd::kWentBack;
   Event(end == NodeEnd::kRemoved ? EventLevel::kInfo : EventLevel::kError, "this node ends",
         {{"error", why}});

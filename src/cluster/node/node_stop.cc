@@ -22,6 +22,7 @@ namespace cairn::cluster {
 void Node::HandOver() {
   if (core_.host == nullptr) return;
   commands_.StopWaiting();
+
   // The other nodes learn of the leave during the handover.
   if (gossips_) core_.dependencies.membership->Leave([] {});
   if (core_.member) {
@@ -35,6 +36,7 @@ void Node::HandOver() {
     }
     unanswered.Wait();
   }
+
   core_.host->HandOver();
   if (core_.member && core_.controller->replica().is_leader()) {
     // Without a successor, the other nodes hold an election.
@@ -59,9 +61,11 @@ void Node::StopGossip() {
 }
 
 void Node::Stop() {
-  if (core_.stopping.exchange(true)) return;
+  const bool was_stopping = core_.stopping.exchange(true);
+  if (was_stopping) return;
   StopGossip();
   if (core_.host == nullptr) return;
+
   const absl::Status reason = core_.CheckRunning();
   if (core_.arranger != nullptr) core_.arranger->Stop();
   broker::WaitGroup running(1);
@@ -82,6 +86,7 @@ void Node::Stop() {
     });
   });
   running.Wait();
+
   HandOver();
   core_.host->Stop(reason);
   if (core_.member) {
@@ -93,11 +98,13 @@ void Node::Stop() {
     running.Wait();
     core_.rollback->Finish();
   }
+
   running.Add(1);
   if (core_.transport != nullptr) {
     core_.transport->Stop([&] { running.Arrive(); });
     running.Wait();
   }
+
   core_.host->Drain();
   if (const absl::Status removed = core_.directory->journal().Stop(); !removed.ok()) {
     core_.Event(EventLevel::kWarn, "journal kept for the next start",

@@ -50,7 +50,9 @@ void PartitionRoutes::Forward(NodeId leader, GroupId group, log::Batch batch,
         span.End(result.status(), leader);
         then(std::move(result));
       };
+
   const bool transactional = batch.transaction.role != log::TransactionRole::kNone;
+  const bool needs_sender = !batch.sender.name.empty() || batch.is_copy;
   ForwardedProduce produce{group, expected_offset, std::move(batch)};
   // Records must keep their order, so only markers may take a detour.
   if (produce.batch.transaction.is_marker()) {
@@ -59,7 +61,7 @@ void PartitionRoutes::Forward(NodeId leader, GroupId group, log::Batch batch,
   } else if (produce.batch.chain.number != 0 &&
              Supports(core_.metadata()->metadata, leader, feature::kAppendChains)) {
     core_.peers.Call<calls::ProduceInChain>(leader, std::move(produce), std::move(answer));
-  } else if ((!produce.batch.sender.name.empty() || produce.batch.is_copy) &&
+  } else if (needs_sender &&
              Supports(core_.metadata()->metadata, leader, feature::kForwardedSenders)) {
     core_.peers.Call<calls::ProduceWithSender>(leader, std::move(produce), std::move(answer));
   } else if (transactional) {
@@ -130,6 +132,7 @@ void PartitionRoutes::AskForRecords(const ReadRequest& request, RemoteLog::Answe
   if (request.of_leader && core_.LeadershipOf(group).serves_here) {
     return ReadHere(request, std::move(on_loop));
   }
+
   if (absl::Status running = core_.CheckRunning(); !running.ok())
     return on_loop(std::move(running));
   const NodeId node = NodeWithRecords(group, request.of_leader);
@@ -146,6 +149,7 @@ void PartitionRoutes::AskForRecords(const ReadRequest& request, RemoteLog::Answe
                                " has the records but runs a version that cannot "
                                "serve forwarded reads; connect to it directly"));
   }
+
   const int64_t timeout_ns = calls::Read::kTimeoutNs + (request.wait_ms * int64_t{1'000'000});
   if (Supports(view->metadata, node, feature::kTransactions)) {
     core_.peers.Call<calls::ReadWithEnds>(node, request, std::move(on_loop), timeout_ns);
@@ -161,11 +165,13 @@ void PartitionRoutes::ReadHere(const ReadRequest& request, RemoteLog::Answered a
   const auto refuse = [&](std::string_view why) {
     answered(base::MakeError(absl::StatusCode::kUnavailable, why, base::reason::kNotLeader));
   };
+
   if (hosted == nullptr || hosted->partition == nullptr) return refuse("no replica here");
   const bool may = request.of_leader ? hosted->replica->serves_reads()
                                      : !hosted->partition->is_compacted() ||
                                            IsAuthority(*hosted, core_.id(), view->metadata);
   if (!may) return refuse("this node does not lead the partition");
+
   const broker::ShardExecutors& shard = core_.host->executors(group);
   const auto isolation = request.committed.value_or(false) ? broker::Isolation::kCommitted
                                                            : broker::Isolation::kUncommitted;

@@ -40,7 +40,8 @@ absl::Status PeerHandler::ValidatePeer(const consensus::PeerIdentity& peer,
   }
   const bool lost = (known != nullptr && known->fence == Fence::kLost) ||
                     (core_.member && core_.lost.contains(peer.node));
-  if (!lost && (known == nullptr || known->is_member())) return absl::OkStatus();
+  const bool is_former_member = known != nullptr && !known->is_member();
+  if (!lost && !is_former_member) return absl::OkStatus();
   return base::MakeError(absl::StatusCode::kFailedPrecondition,
                          base::StrCat(NodeText(peer.node, peer.name), " was removed",
                                       lost ? "" : kAfterItsReplicasMoved),
@@ -113,14 +114,15 @@ void PeerHandler::OnRejected(consensus::PeerRejection kind, const std::string& a
     return registration_.OnRemoved(moved ? Registration::Replicas::kMoved
                                          : Registration::Replicas::kUnknown);
   }
+
   // The same peer calls again every second.
   const int64_t now_ms = core_.NowMs();
   std::erase_if(rejections_said_ms_,
                 [&](const auto& said) { return now_ms - said.second > kSayAgainMs; });
-  if (rejections_said_ms_.size() >= kMaxRejectionsSaid ||
-      !rejections_said_ms_.emplace(std::string(why.message()), now_ms).second) {
-    return;
-  }
+  if (rejections_said_ms_.size() >= kMaxRejectionsSaid) return;
+  const bool is_new = rejections_said_ms_.emplace(std::string(why.message()), now_ms).second;
+  if (!is_new) return;
+
   const std::string_view text = base::StdView(why.message());
   const bool expected =
       text.find(kHasNoIdYet) != std::string::npos || text.ends_with(kCalledItself);

@@ -61,7 +61,8 @@ void PendingCommands::Add(Command command, int64_t deadline_ns, Done done) {
 }
 
 void PendingCommands::Poll() {
-  if (polls_ || (requests_.empty() && waiters_.empty())) return;
+  const bool is_idle = requests_.empty() && waiters_.empty();
+  if (polls_ || is_idle) return;
   polls_ = true;
   core_.scope.After(kPendingPollNs, [this] {
     polls_ = false;
@@ -91,27 +92,31 @@ void PendingCommands::Advance(const std::string& id) {
   if (found == requests_.end()) return;
   Request& request = found->second;
   if (core_.ended) return Finish(id, GiveUp(request));
+
   const int64_t now_ns = NowNs();
   const bool expired = IsExpired(request.deadline_ns);
   const bool call_expired = now_ns >= request.call_deadline_ns;
   const GroupLeadership controller = KnownController();
   const bool same_controller = IsSameTerm(controller, request.called);
   if (request.phase == Phase::kCommitted) {
-    if (expired && (call_expired || !same_controller)) Finish(id, GiveUp(request));
+    const bool is_call_over = call_expired || !same_controller;
+    if (expired && is_call_over) Finish(id, GiveUp(request));
     return;
   }
+
   if (request.phase == Phase::kAttempt || request.phase == Phase::kBarrier) {
     // A paused controller keeps its connections, so the call itself would not fail for long.
     if (same_controller && !call_expired) return;
     request.phase = Phase::kInDoubt;
     NoteFailure(request, absl::UnavailableError("the controller did not answer"));
   }
+
   if (request.applied) return Finish(id, *request.applied);
   const bool has_controller = controller.leader != NodeId();
-  if (expired && (request.calls > 0 || !has_controller)) return Finish(id, GiveUp(request));
-  if (has_controller && (!same_controller || now_ns >= request.next_call_ns)) {
-    Send(id, request, controller);
-  }
+  const bool awaits_first_call = has_controller && request.calls == 0;
+  if (expired && !awaits_first_call) return Finish(id, GiveUp(request));
+  const bool is_call_due = !same_controller || now_ns >= request.next_call_ns;
+  if (has_controller && is_call_due) Send(id, request, controller);
 }
 
 void PendingCommands::Send(const std::string& id, Request& request,
@@ -123,13 +128,16 @@ void PendingCommands::Send(const std::string& id, Request& request,
       return Finish(id, std::move(fits));
     }
   }
+
   request.phase = request.phase == Phase::kUnsent ? Phase::kAttempt : Phase::kBarrier;
   request.called = controller;
   request.call_deadline_ns = NowNs() + calls::Commit::kTimeoutNs;
+  ++request.calls;
   auto on_answer = core_.scope.Bind(
-      [this, id, call = ++request.calls](const absl::StatusOr<CommandResponse>& answer) {
+      [this, id, call = request.calls](const absl::StatusOr<CommandResponse>& answer) {
         OnAnswer(id, call, answer);
       });
+
   if (request.phase == Phase::kBarrier) {
     core_.peers.Call<calls::RunCommand>(controller.leader, ChangeSettings(), std::move(on_answer));
   } else if (Supports(view->metadata, controller.leader, feature::kRequestIds)) {
@@ -153,6 +161,7 @@ void PendingCommands::OnAnswer(const std::string& id, int32_t call,
                                const absl::StatusOr<CommandResponse>& answer) {
   Request* const request = FindCall(id, call);
   if (request == nullptr) return;
+
   const bool of_barrier = request->phase == Phase::kBarrier;
   if (answer.ok() && of_barrier) {
     return core_.controller->WhenApplied(
@@ -165,6 +174,7 @@ void PendingCommands::OnAnswer(const std::string& id, int32_t call,
         answer->applied,
         core_.scope.Guard([this, id, result = answer->result] { Finish(id, result); }));
   }
+
   if (!of_barrier && !IsControllerAway(answer.status())) {
     if (call == 1) return Finish(id, answer.status());
     request->rejection = answer.status();

@@ -49,16 +49,20 @@ void ProducerIdBlock::Reserve(NodeId controller, Era era, int64_t timeout_ns,
       const base::MutexLock lock(mutex_);
       era_.next_topic = std::max(era_.next_topic, era.next_topic);
       era_.uses_base = era.uses_base;
+
       // Another call may have reserved a later block meanwhile.
-      if (block.ok() && (next_ == end_ || block->result.producer_ids >= end_)) {
+      const bool takes_block = block.ok() && (next_ == end_ || block->result.producer_ids >= end_);
+      if (takes_block) {
         next_ = block->result.producer_ids;
         end_ = next_ + kProducerIdBlock;
       }
       if (next_ < end_) id = next_++;
     }
+
     if (id) return then(*id);
     then(Peers::AsNoLeader(kControllerGroup, block.status()));
   };
+
   core_.peers.CallOrRelay<calls::RunCommand>(
       controller, AllocateProducerIds{.count = kProducerIdBlock}, std::move(on_answer), timeout_ns);
 }

@@ -19,6 +19,7 @@ absl::StatusOr<std::vector<NodeId>> ReplicasAfterMove(const Metadata& metadata, 
                                                       NodeId from, NodeId to) {
   const PartitionInfo* const partition = metadata.FindPartition(group);
   if (partition == nullptr) return absl::AbortedError("the topic was deleted");
+
   std::vector<NodeId> replicas = partition->replicas;
   if (!Contains(replicas, from)) {
     return base::MakeError(
@@ -34,6 +35,7 @@ absl::StatusOr<std::vector<NodeId>> ReplicasAfterMove(const Metadata& metadata, 
   if (taker == nullptr || taker->state != NodeState::kActive) {
     return absl::FailedPreconditionError(base::StrCat(metadata.NodeText(to), " is not active"));
   }
+
   std::replace(replicas.begin(), replicas.end(), from, to);
   return replicas;
 }

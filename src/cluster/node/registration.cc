@@ -48,20 +48,23 @@ std::optional<Command> Registration::NextUpdate(const Metadata& metadata) {
   const NodeInfo* const self = metadata.FindNode(core_.id());
   if (self == nullptr || !self->is_member()) return std::nullopt;
   if (!earlier_lease_) earlier_lease_ = self->stop_lease;
+
   const std::string& identity = core_.options.cluster_identity;
   if (metadata.identity.empty() && !identity.empty() &&
       MayUseUnasked(metadata, feature::kClusterIdentity)) {
     return SetClusterIdentity{identity};
   }
+
   if (!Has(metadata, feature::kNodeMarks)) return std::nullopt;
   if (self->stays_when_drained != core_.options.stay_when_drained) {
     return ConfigureNode{.node = self->id, .stays_when_drained = core_.options.stay_when_drained};
   }
+
   // From here on, the leaders' reports show whether the node has caught up.
-  if (self->stop_lease != StopLease() && self->stop_lease == earlier_lease_ &&
-      health_.Health().replicas.ok()) {
-    return LeaseStop{.node = self->id};
-  }
+  const bool has_earlier_lease =
+      self->stop_lease != StopLease() && self->stop_lease == earlier_lease_;
+  if (has_earlier_lease && health_.Health().replicas.ok()) return LeaseStop{.node = self->id};
+
   if (!self->has_first_copies && !PredecessorsOf(metadata, *self).empty() &&
       health_.CheckFirstCopies().ok()) {
     return ConfigureNode{.node = self->id, .has_first_copies = true};
@@ -73,7 +76,9 @@ std::optional<Command> Registration::NextUpdate(const Metadata& metadata) {
 void Registration::CheckIdentity(const Metadata& metadata) {
   const std::string& configured = core_.options.cluster_identity;
   if (MatchIdentities(configured, metadata.identity) != IdentityMatch::kDifferent) return;
-  if (std::exchange(reported_other_identity_, true)) return;
+  if (reported_other_identity_) return;
+
+  reported_other_identity_ = true;
   core_.Event(
       EventLevel::kWarn, "cluster_identity ignored: the cluster has stored another one",
       {{"configured", configured},
@@ -85,7 +90,8 @@ void Registration::RememberLostNodes(const Metadata& metadata) {
   std::set<NodeId> lost;
   for (const auto& [id, node] : metadata.nodes) {
     if (node.fence != Fence::kLost || id == core_.id() || core_.lost.contains(id)) continue;
-    if (remembered_lost_.insert(id).second) lost.insert(id);
+    const bool is_new = remembered_lost_.insert(id).second;
+    if (is_new) lost.insert(id);
   }
   if (lost.empty()) return;
   auto on_stored = core_.scope.Bind([this, lost](const absl::Status& status) {
@@ -107,6 +113,7 @@ void Registration::DescribeSelf(const Metadata& metadata) {
     described_ = true;
     return OnRemoved(self->fence == Fence::kLost ? Replicas::kUnknown : Replicas::kMoved);
   }
+
   NodeDescription wanted = core_.options.description;
   const auto is_taken = [&](std::string_view name) {
     const NodeInfo* holder = metadata.FindNodeByName(name);
@@ -118,6 +125,7 @@ void Registration::DescribeSelf(const Metadata& metadata) {
   // Keep the old name if necessary, so that the new address still gets through.
   if (is_taken(wanted.name)) wanted.name = self->description.name;
   if (self->description == wanted) return;
+
   if (self->description.rpc_address != wanted.rpc_address) {
     former_address_ = self->description.rpc_address;
   }
@@ -131,9 +139,13 @@ void Registration::DescribeSelf(const Metadata& metadata) {
   if (self->description.gossip_address != wanted.gossip_address) {
     update.gossip_address = wanted.gossip_address;
   }
+
   commands_.Run(std::move(update),
                 core_.scope.Bind([this](const absl::StatusOr<CommandResult>& result) {
-                  if (result.ok()) return void(described_ = false);
+                  if (result.ok()) {
+                    described_ = false;
+                    return;
+                  }
                   // Try again in a second: there may be a controller by then.
                   core_.scope.After(1'000'000'000, [this] {
                     described_ = false;
@@ -151,6 +163,7 @@ void Registration::OnExpectedElsewhere(const consensus::PeerIdentity& peer, Node
     const std::string claim =
         base::StrCat("cluster ", peer.cluster.ToString(), " expects its node ", as.value(),
                      " at this address, according to ", peer.address);
+
     const std::optional<bool> unused = IsUnused();
     if (!unused) return;  // the peer calls again
     if (*unused && choice == ClusterChoice::kOwn) {
@@ -158,7 +171,10 @@ void Registration::OnExpectedElsewhere(const consensus::PeerIdentity& peer, Node
       return core_.End(NodeEnd::kGivesWay,
                        base::StrCat(claim, "; this cluster is empty and is being discarded"));
     }
-    if (claims_.size() >= kMaxClaims || !claims_.emplace(peer.cluster, claim).second) return;
+
+    if (claims_.size() >= kMaxClaims) return;
+    const bool is_new = claims_.emplace(peer.cluster, claim).second;
+    if (!is_new) return;
     core_.Event(EventLevel::kError, "two clusters at one address",
                 {{"error", claim},
                  {"hint",
@@ -171,7 +187,8 @@ void Registration::OnExpectedElsewhere(const consensus::PeerIdentity& peer, Node
 void Registration::OnOtherClusterFound(const std::string& address, const base::Uuid& cluster) {
   core_.loop().Post([this, address, cluster] {
     if (elsewhere_.size() >= kMaxClaims || core_.stopping || core_.ended) return;
-    if (elsewhere_.emplace(address, cluster).second) CheckClusterToJoin();
+    const bool is_new = elsewhere_.emplace(address, cluster).second;
+    if (is_new) CheckClusterToJoin();
   });
 }
 
@@ -182,6 +199,7 @@ void Registration::CheckClusterToJoin() {
   if (elsewhere_.empty() || !core_.member || core_.ended) return;
   const std::optional<bool> unused = IsUnused();
   if (!unused) return;
+
   for (const std::string& address : core_.JoinCandidates()) {
     const auto found = elsewhere_.find(address);
     if (found == elsewhere_.end()) continue;
@@ -191,6 +209,7 @@ void Registration::CheckClusterToJoin() {
                        base::StrCat("this node is configured to join ", address,
                                     "; its own cluster is empty and is being discarded"));
     }
+
     const std::string self = NodeText(core_.id(), core_.options.description.name);
     const std::string conflict = base::StrCat(
         "this node is configured to join ", address, ", which belongs to cluster ",
@@ -199,7 +218,8 @@ void Registration::CheckClusterToJoin() {
         ". Keep this directory: it may have the last copy of its records. Correct the join "
         "address, or see \"Two clusters\" in the runbook");
     if (!HasOtherMembers()) return core_.End(NodeEnd::kOtherCluster, conflict);
-    if (std::exchange(reported_other_cluster_, true)) return;
+    if (reported_other_cluster_) return;
+    reported_other_cluster_ = true;
     return core_.Event(EventLevel::kError, "another cluster at a join address",
                        {{"error", conflict}});
   }
@@ -249,7 +269,8 @@ absl::Status Registration::BeginToLeave() {
 
 // If all nodes stopped at once, none could leave. Each node then cancels its own leave.
 void Registration::ComeBack(const Metadata& metadata) {
-  if (!leaving_ || comes_back_ || core_.stopping || !core_.gate->caught_up()) return;
+  const bool must_cancel = leaving_ && !comes_back_ && !core_.stopping;
+  if (!must_cancel || !core_.gate->caught_up()) return;
   const NodeInfo* const self = metadata.FindNode(core_.id());
   if (self == nullptr) return;
   if (self->state != NodeState::kDraining) {

@@ -42,6 +42,7 @@ std::vector<NodeId> SourcesOf(const NodeCore& core, GroupId group) {
     const std::vector<NodeId> voters = PossibleVotersOf(view->metadata, *partition);
     nodes.insert(nodes.end(), voters.begin(), voters.end());
   }
+
   std::vector<NodeId> sources;
   for (const NodeId node : nodes) {
     const bool asked = std::find(sources.begin(), sources.end(), node) != sources.end();
@@ -82,6 +83,34 @@ void RepairService::RepairController(std::shared_ptr<log::Log> log) {
 
 std::shared_ptr<Repairer> RepairService::MakeRepairer() {
   using RepairEvent = Repairer::Dependencies::Event;
+  const auto read_archive = [this](GroupId group, const archive::EntryRange& range,
+                                   archive::EntriesDone done) {
+    const auto reads = core_.archive_reads();
+    const auto hosted = core_.host->Find(group);
+    if (reads == nullptr || hosted == nullptr) {
+      return done(absl::UnavailableError("it is no longer being read"));
+    }
+    reads->ReadEntries(ArchiveFolder(core_.cluster_id(), hosted->spec), range, std::move(done));
+  };
+
+  const auto log_event = [this](RepairEvent event, GroupId group, const std::string& words) {
+    const std::string name = core_.metadata()->metadata.GroupText(group);
+    if (event == RepairEvent::kBegun) {
+      core_.Event(EventLevel::kWarn, "damaged log, being repaired",
+                  {{"group", name}, {"what", words}});
+    } else if (event == RepairEvent::kFailed) {
+      core_.Event(EventLevel::kError, "damaged log not repaired yet",
+                  {{"group", name}, {"error", words}});
+    } else {
+      core_.Event(EventLevel::kInfo, "damaged log repaired", {{"group", name}, {"what", words}});
+    }
+  };
+
+  const auto new_duty = [this](GroupId group) {
+    return std::make_unique<telemetry::DutyItem>(core_.duties, telemetry::Duty::kRepair,
+                                                 core_.metadata()->metadata.GroupText(group));
+  };
+
   return std::make_shared<Repairer>(Repairer::Dependencies{
       .fs = core_.dependencies.fs,
       .clock = core_.dependencies.clock,
@@ -92,37 +121,11 @@ std::shared_ptr<Repairer> RepairService::MakeRepairer() {
       .self = core_.id(),
       .sources = [this](GroupId group) { return SourcesOf(core_, group); },
       .may_lack_records = [this](GroupId group) { return MayLackRecords(core_, group); },
-      .read_archive =
-          [this](GroupId group, const archive::EntryRange& range, archive::EntriesDone done) {
-            const auto reads = core_.archive_reads();
-            const auto hosted = core_.host->Find(group);
-            if (reads == nullptr || hosted == nullptr) {
-              return done(absl::UnavailableError("it is no longer being read"));
-            }
-            reads->ReadEntries(ArchiveFolder(core_.cluster_id(), hosted->spec), range,
-                               std::move(done));
-          },
+      .read_archive = read_archive,
       .report = [this](const DamageReport& report) { ReportDamage(report); },
       .reopen = [this](GroupId group) { ReopenReplica(group); },
-      .event =
-          [this](RepairEvent event, GroupId group, const std::string& words) {
-            const bool begun = event == RepairEvent::kBegun;
-            const bool failed = event == RepairEvent::kFailed;
-            core_.Event(begun    ? EventLevel::kWarn
-                        : failed ? EventLevel::kError
-                                 : EventLevel::kInfo,
-                        begun    ? "damaged log, being repaired"
-                        : failed ? "damaged log not repaired yet"
-                                 : "damaged log repaired",
-                        {{"group", core_.metadata()->metadata.GroupText(group)},
-                         {failed ? "error" : "what", words}});
-          },
-      .new_duty =
-          [this](GroupId group) {
-            return std::make_unique<telemetry::DutyItem>(
-                core_.duties, telemetry::Duty::kRepair,
-                core_.metadata()->metadata.GroupText(group));
-          }});
+      .event = log_event,
+      .new_duty = new_duty});
 }
 
 void RepairService::ReportDamage(const DamageReport& report) {
@@ -161,6 +164,7 @@ void RepairService::GiveEntries(const EntriesRequest& request, EntriesDone done)
     return done(
         absl::NotFoundError("this node has no replica of the group that can serve the request"));
   }
+
   const broker::ShardExecutors& shard = core_.host->executors(request.group);
   env::Executor* const reader = shard.reader != nullptr ? shard.reader : shard.disk;
   shard.loop->Post([this, replica, reader, request, done = std::move(done)]() mutable {

@@ -79,6 +79,7 @@ absl::StatusOr<ClusterReport> Reports::ReportHere() const {
   if (!core_.controller->replica().is_leader()) return core_.NoLeader(kControllerGroup);
   const Observed& observed = core_.supervisor->observed();
   const int64_t now_ms = core_.NowMs();
+
   ClusterReport report;
   report.controller = core_.id();
   for (const auto& [node, seen] : observed.nodes) {
@@ -87,12 +88,14 @@ absl::StatusOr<ClusterReport> Reports::ReportHere() const {
   report.groups = LiveViews(observed, now_ms, kMaxGroupsInClusterReport);
   const PartitionTotals totals = CountPartitions(core_.metadata()->metadata, observed, now_ms);
   report.totals = totals;
+
   // Plan again, because the last round of the reconcile loop may have missed the latest change.
   ReconcilePlan plan = Reconcile(core_.metadata()->metadata, observed, now_ms);
   report.waits = std::move(plan.waits);
   for (Wait& wait : BalanceWaits(core_.metadata()->metadata, observed, now_ms)) {
     if (report.waits.size() < kMaxWaits) report.waits.push_back(std::move(wait));
   }
+
   const auto view = core_.metadata();
   for (const auto& [number, topic] : view->metadata.topics) {
     if (!broker::IsHeldForRestore(topic.settings) || report.waits.size() >= kMaxWaits) continue;
@@ -100,6 +103,7 @@ absl::StatusOr<ClusterReport> Reports::ReportHere() const {
                             base::StrCat(broker::kRestoreHoldWait, "; if that was interrupted, ",
                                          broker::RestoreHoldRemedy(topic.name))});
   }
+
   if (totals.offline > 0 && report.waits.size() < kMaxWaits) {
     report.waits.push_back(
         {"cluster", base::StrCat("has ", totals.offline, " offline and ", totals.under_replicated,
@@ -107,6 +111,7 @@ absl::StatusOr<ClusterReport> Reports::ReportHere() const {
                                  Plural(static_cast<size_t>(totals.partitions), "partition"))});
   }
   if (!plan.commands.empty()) report.waits.push_back({"cluster", "changes are pending"});
+
   // Removed nodes count, so that a cluster may shrink without a change of its configuration.
   const int32_t joined = core_.metadata()->metadata.next_node.value() - 1;
   if (std::cmp_less(joined, core_.options.bootstrap_expect)) {

@@ -123,10 +123,12 @@ std::string ShortageReporter::Shortage() const {
   const auto add = [&shortage](const std::string& one) {
     if (!one.empty()) shortage += base::StrCat(shortage.empty() ? "" : "\n", one);
   };
+
   add(core_.gate->Trouble());
   add(TransactionTrouble(core_));
   add(PossibleLoss(core_));
   if (const auto schemas = core_.host->schemas().Get()) add(schemas->Trouble());
+
   if (core_.host->disk_full()) {
     add(base::StrCat("its disk is full: ", core_.options.broker.data_dir,
                      " has no space for records"));
@@ -136,6 +138,7 @@ std::string ShortageReporter::Shortage() const {
     add(std::string(disk.message()));
     return shortage;
   }
+
   if (const auto group = FindResumingReplica(core_)) {
     add(base::StrCat("its disk was full, and ", core_.metadata()->metadata.GroupText(*group),
                      " has not resumed yet"));
@@ -146,11 +149,12 @@ std::string ShortageReporter::Shortage() const {
                      core_.metadata()->metadata.GroupText(*group)));
     return shortage;
   }
+
   // Damage is left out: the Repairer reports it.
   for (const auto& hosted : core_.host->Troubled()) {
     const bool opened = hosted->replica != nullptr;
-    if (opened ? !hosted->replica->closed() : absl::IsDataLoss(hosted->status)) continue;
-    if (hosted->damaged()) continue;
+    const bool has_fault = opened ? hosted->replica->closed() : !absl::IsDataLoss(hosted->status);
+    if (!has_fault || hosted->damaged()) continue;
     const std::string group = core_.metadata()->metadata.GroupText(hosted->spec.group);
     add(opened ? base::StrCat("it closed ", group,
                               " after a disk fault and will reopen it; see its log for the cause")

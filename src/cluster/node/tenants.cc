@@ -84,6 +84,7 @@ void Tenants::MeasureUsage() {
                      hosted->replica->log()->size_bytes()});
     }
   }
+
   const auto topic_of = [view = core_.metadata()](GroupId group) -> std::string_view {
     const Topic* const topic = view->metadata.FindTopic(TopicOf(group));
     if (topic == nullptr || broker::IsInternalName(topic->name)) return "";
@@ -92,6 +93,7 @@ void Tenants::MeasureUsage() {
   const UsageReport report = storage_quotas_.Measure(led, topic_of, core_.NowMs());
   for (const NodeId node : core_.OtherMembers())
     core_.peers.Notify<calls::QuotaUsage>(node, report);
+
   std::shared_ptr<const std::function<void()>> measure_groups;
   {
     const base::MutexLock lock(mutex_);
@@ -120,11 +122,14 @@ std::string Tenants::Trouble() const {
     }
   }
   lines.insert(lines.end(), full_pools_.begin(), full_pools_.end());
+
   size_t findings = 0;
   const base::MutexLock lock(mutex_);
   for (const auto& one : findings_) {
     const auto line = one.lock();
-    if (line != nullptr && ++findings <= kMaxFindingsNamed) lines.push_back(*line);
+    if (line == nullptr) continue;
+    ++findings;
+    if (findings <= kMaxFindingsNamed) lines.push_back(*line);
   }
   if (findings > kMaxFindingsNamed) {
     lines.back() += base::StrCat(" (and ", findings - kMaxFindingsNamed, " more findings)");

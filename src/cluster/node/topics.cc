@@ -33,8 +33,9 @@ absl::StatusOr<const Topic*> FindServedTopic(const NodeCore& core, std::string_v
   absl::Status caught_up = core.gate->CheckCaughtUp();
   view = core.metadata();
   const Topic* const topic = view->metadata.FindTopic(name);
-  if (!caught_up.ok() && (topic == nullptr || core.gate->ChangedSinceSnapshot(topic->number)))
-    return caught_up;
+  const bool may_be_outdated =
+      !caught_up.ok() && (topic == nullptr || core.gate->ChangedSinceSnapshot(topic->number));
+  if (may_be_outdated) return caught_up;
   if (topic == nullptr) return NoSuchTopic(name);
   if (core.gate->frozen() && core.gate->newest()->metadata.FindTopic(topic->number) == nullptr) {
     return base::MakeError(
@@ -103,6 +104,7 @@ void Topics::RestoreTopic(std::string name, broker::TopicPast past, int32_t repl
   command.name = std::move(name);
   command.replication_factor = replication_factor;
   command.partitions.resize(past.first_offsets.size());
+
   const bool all_at_0 =
       std::ranges::all_of(past.first_offsets, [](Offset o) { return o == Offset(); });
   if (!all_at_0) command.first_offsets = std::move(past.first_offsets);
@@ -112,6 +114,7 @@ void Topics::RestoreTopic(std::string name, broker::TopicPast past, int32_t repl
       std::ranges::all_of(past.deleted_before, [](Offset o) { return o == Offset(); });
   if (!none_deleted) command.deleted_before = std::move(past.deleted_before);
   command.foreign_producers_end = past.foreign_producers_end;
+
   // Older nodes would reject these two, and the topic works without them.
   if (Has(core_.metadata()->metadata, feature::kRestoredPositions)) {
     command.gaps = std::move(past.gaps);
@@ -145,11 +148,13 @@ void Topics::AlterTopic(std::string name, TopicChange change, const CommitOption
   if (only_grows) {
     return AddPartitions(std::move(name), *change.partition_count, {}, options, std::move(done));
   }
+
   cluster::AlterTopic command;
   command.name = name;
   change.settings.own = SetBy(change.settings);
   command.settings = FillResets(std::move(change.settings), core_.options.broker.default_settings);
   command.replication_factor = change.replication_factor;
+
   // A node whose metadata lacks the internal topic cannot check it, so it must not forward the
   // command.
   if (broker::IsInternalName(name)) {
@@ -157,6 +162,7 @@ void Topics::AlterTopic(std::string name, TopicChange change, const CommitOption
     absl::Status may = topic.ok() ? CheckMayAlter(*topic, command.settings) : topic.status();
     if (!may.ok()) return done(std::move(may));
   }
+
   if (change.partition_count) {
     auto growth = PlanGrowth(name, *change.partition_count, {});
     if (!growth.ok()) return done(growth.status());
@@ -272,7 +278,8 @@ void Topics::AfterStart(std::string topic, absl::AnyInvocable<void()> done) {
 bool Topics::IsServed(GroupId group, const std::vector<NodeId>& replicas) const {
   const auto hosted = core_.host->Find(group);
   const bool is_here = std::find(replicas.begin(), replicas.end(), core_.id()) != replicas.end();
-  if (core_.LeaderOf(group).value() == 0 || (hosted == nullptr && is_here)) return false;
+  const bool awaits_replica = hosted == nullptr && is_here;
+  if (core_.LeaderOf(group).value() == 0 || awaits_replica) return false;
   const bool leads =
       hosted != nullptr && hosted->replica != nullptr && hosted->replica->is_leader();
   return !leads || hosted->replica->serves();

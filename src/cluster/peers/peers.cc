@@ -82,10 +82,13 @@ void Peers::Answer(uint16_t method, NodeId from, std::string payload,
     if (from == NodeId()) return responder.Respond(OnlyForMembers());
     return AnswerRelayed(from, std::move(payload), std::move(responder));
   }
+
   const Row* row = Find({method, 0});
   if (row == nullptr && !payload.empty()) row = Find({method, static_cast<uint8_t>(payload[0])});
+
   // Some components add their handlers only when this node becomes a member.
-  if (!is_member && (row == nullptr || row->callers != PeerCallers::kAnyone)) {
+  const bool is_for_anyone = row != nullptr && row->callers == PeerCallers::kAnyone;
+  if (!is_member && !is_for_anyone) {
     return responder.Respond(NotAMember());
   }
   if (row == nullptr) {

@@ -32,9 +32,11 @@ ReachReport ReachWatch::Poll(const Metadata& metadata,
     const NodeInfo* const node = metadata.FindNode(one.first);
     return node == nullptr || !node->is_member();
   });
+
   for (const auto& [id, node] : metadata.nodes) {
     if (id == dependencies_.self || !node.is_member()) continue;
     if (report.links.size() == kMaxLinksPerReport) break;
+
     const int64_t heard_ms =
         std::max(since_ms_, dependencies_.peers->transport().LastHeardMs(id).value_or(0));
     const Probes& probes = probes_[id];
@@ -45,10 +47,12 @@ ReachReport ReachWatch::Poll(const Metadata& metadata,
                               .address = address,
                               .for_ms = now_ms - since_ms});
     };
+
     if (now_ms - heard_ms > kSilentMs) {
       add(LinkFault::kSilent, node.description.rpc_address, heard_ms);
       continue;
     }
+
     Probe(id, now_ms);
     if (probes.failures >= kProbeFailures) {
       const bool connects = probes.has_hung && dependencies_.peers->transport().Trouble(id).empty();
@@ -56,9 +60,10 @@ ReachReport ReachWatch::Poll(const Metadata& metadata,
           probes.failing_since_ms);
       continue;
     }
+
     const auto said = gossip.find(id);
-    if (said != gossip.end() && said->second.status == GossipStatus::kFailed &&
-        now_ms - said->second.since_ms > kGossipMs) {
+    const bool has_failed = said != gossip.end() && said->second.status == GossipStatus::kFailed;
+    if (has_failed && now_ms - said->second.since_ms > kGossipMs) {
       add(LinkFault::kNoGossip, node.description.gossip_address, said->second.since_ms);
     }
   }
@@ -82,11 +87,13 @@ void ReachWatch::OnProbed(NodeId node, int64_t sent_ms, const absl::Status& answ
   Probes& probes = found->second;
   probes.under_way = false;
   probes.has_hung = (probes.failures > 0 && probes.has_hung) || NowMs() - sent_ms >= kProbeHungMs;
+
   // Any answer proves that the probe arrived, also the error of a version without this call.
   if (!absl::IsUnavailable(answer) && !absl::IsDeadlineExceeded(answer)) {
     probes.failures = 0;
-  } else if (probes.failures++ == 0) {
-    probes.failing_since_ms = sent_ms;
+  } else {
+    if (probes.failures == 0) probes.failing_since_ms = sent_ms;
+    ++probes.failures;
   }
 }
 

@@ -43,9 +43,11 @@ struct RelayedCall {
                              base::TakeLittleEndian(bytes, to) &&
                              base::TakeLittleEndian(bytes, call.method) &&
                              base::TakeLittleEndian(bytes, call.timeout_ms);
-    if (!is_complete || from <= 0 || to <= 0 || call.method == kMethod) {
+    const bool has_nodes = from > 0 && to > 0;
+    if (!is_complete || !has_nodes || call.method == kMethod) {
       return absl::InvalidArgumentError("the header of a relayed call is invalid");
     }
+
     call.origin = NodeId(from);
     call.destination = NodeId(to);
     call.payload = bytes;

@@ -150,7 +150,8 @@ ClientQuotas::ReadCharge ClientQuotas::ChargeRead(const QuotaClient& client, siz
     return {.refused = true, .pause_ns = bucket.DebtNs()};
   }
   if (Take(QuotaKey::kConsumerByteRate, bucket, static_cast<double>(bytes)) == 0) return {};
-  const double turns = 1.0 + std::exchange(bucket.refused_reads, 0);
+  const double turns = 1.0 + bucket.refused_reads;
+  bucket.refused_reads = 0;
   return {.pause_ns = bucket.PauseFor(-bucket.tokens * turns)};
 }
 
@@ -168,18 +169,23 @@ absl::StatusOr<std::shared_ptr<void>> ClientQuotas::Connect(
     }
     if (!limit) limit = FindLimit(table_, {.user = ""}, QuotaKey::kConnections);
   }
+
   const base::MutexLock lock(connections_->mutex);
   const auto count = connections_->by_user.find(limited);
-  if (limit && count != connections_->by_user.end() &&
-      static_cast<double>(count->second) >= *limit) {
+  const bool is_at_limit =
+      limit && count != connections_->by_user.end() && static_cast<double>(count->second) >= *limit;
+  if (is_at_limit) {
     counters_.AddRejection(QuotaKey::kConnections);
     return QuotaExceeded({.user = limited}, QuotaKey::kConnections, *limit);
   }
+
   for (const std::string& name : names) ++connections_->by_user[name];
   return std::shared_ptr<void>(nullptr, [connections = connections_, names](void* /*unused*/) {
     const base::MutexLock leaving(connections->mutex);
     for (const std::string& name : names) {
-      if (--connections->by_user[name] == 0) connections->by_user.erase(name);
+      auto& open = connections->by_user[name];
+      --open;
+      if (open == 0) connections->by_user.erase(name);
     }
   });
 }

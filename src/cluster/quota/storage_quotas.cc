@@ -38,6 +38,7 @@ void StorageQuotas::SetTable(const QuotaTable& table) {
                                   changed.push_back(entity);
                                 });
   table_ = table;
+
   for (const QuotaEntity& entity : changed) {
     const std::optional<std::string>& name = entity.topics ? entity.topics : entity.groups;
     if (!name) continue;
@@ -113,14 +114,18 @@ UsageReport StorageQuotas::Measure(std::span<const UsageReport::Partition> led,
     reported.push_back(partition);
     Note(partition, now_ms);
   }
+
   for (auto& [name, prefix] : topics_) {
     prefix.used = 0;
-    if (prefix.own > 0) own.topics.push_back({name, std::exchange(prefix.own, 0)});
+    if (prefix.own > 0) own.topics.push_back({name, prefix.own});
+    prefix.own = 0;
   }
   for (auto& [name, prefix] : groups_) {
-    prefix.used = std::exchange(prefix.own, 0);
+    prefix.used = prefix.own;
+    prefix.own = 0;
     if (prefix.used > 0) own.groups.push_back({name, prefix.used});
   }
+
   AddReports(topic_of, now_ms);
   return own;
 }

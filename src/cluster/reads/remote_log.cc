@@ -62,7 +62,8 @@ bool RemoteLog::KnowsEnds() {
   {
     const base::MutexLock lock(mutex_);
     if (answered_ms_ >= 0 && NowMs() - answered_ms_ <= kFreshMs) return true;
-    if (std::exchange(asks_for_ends_, true)) return false;
+    if (asks_for_ends_) return false;
+    asks_for_ends_ = true;
   }
   // The callback keeps this log alive until its reader asks again.
   // After an error, that reader asks again and gets the error itself.
@@ -83,6 +84,7 @@ absl::StatusOr<broker::FetchResult> RemoteLog::Fetch(Offset from, size_t max_byt
   result.from = from;
   result.log_start = log_start_;
   result.high_watermark = high_watermark_;
+
   for (size_t i = held_.size(); i-- > 0;) {  // the newest first
     Held& held = held_[i];
     if (held.from > from || NowMs() - held.at_ms > kHeldMs) continue;
@@ -90,6 +92,7 @@ absl::StatusOr<broker::FetchResult> RemoteLog::Fetch(Offset from, size_t max_byt
       if (held.from != from) continue;
       return held.entries.status();
     }
+
     size_t bytes = 0;
     for (const log::Entry& entry : *held.entries) {
       if (entry.header.end_offset() <= from) continue;
@@ -100,6 +103,7 @@ absl::StatusOr<broker::FetchResult> RemoteLog::Fetch(Offset from, size_t max_byt
       result.entries.push_back(entry);
     }
     if (result.entries.empty()) continue;
+
     const Offset end = result.entries.back().header.end_offset();
     held.taken = held.taken || end == held.entries->back().header.end_offset();
     result.high_watermark = std::max(result.high_watermark, end);
@@ -223,6 +227,7 @@ void RemoteLog::OnRecords(WaitId id, Offset from, int64_t asked_ms,
   absl::Status outcome;
   {
     const base::MutexLock lock(mutex_);
+
     auto wait = waits_.find(id);
     const bool found = answer.ok() && !answer->entries.empty();
     // A client whose waits are shorter than the other node takes would otherwise never be served.
@@ -231,6 +236,7 @@ void RemoteLog::OnRecords(WaitId id, Offset from, int64_t asked_ms,
         return later.second.from == from && !later.second.reserved.empty();
       });
     }
+
     base::MemoryPool::Share reserved;
     if (wait != waits_.end()) reserved = std::move(wait->second.reserved);
     if (answer.ok()) {
@@ -239,6 +245,7 @@ void RemoteLog::OnRecords(WaitId id, Offset from, int64_t asked_ms,
     }
     const bool lacks_memory = found && !HoldRecords(from, answer->entries, std::move(reserved));
     if (wait == waits_.end()) return;
+
     if (lacks_memory) {
       return dependencies_.loop->Post(
           [weak = weak_from_this(), id, from, bytes = log::MemoryOf(answer->entries)] {
@@ -249,6 +256,7 @@ void RemoteLog::OnRecords(WaitId id, Offset from, int64_t asked_ms,
       wait->second.silent_since_ms = -1;
       return AskLater(id, from, now_ms - asked_ms < kPauseMs ? kPauseMs : 0);
     }
+
     if (absl::IsResourceExhausted(answer.status())) return AskLater(id, from, kCrowdedPauseMs);
     if (IsPassing(answer.status())) {
       int64_t& since_ms = wait->second.silent_since_ms;
@@ -259,6 +267,7 @@ void RemoteLog::OnRecords(WaitId id, Offset from, int64_t asked_ms,
       Hold({.from = from, .entries = answer.status(), .at_ms = now_ms});  // for Fetch
       outcome = answer.status();
     }
+
     ready = std::move(wait->second.ready);
     waits_.erase(wait);
   }
@@ -300,7 +309,9 @@ void RemoteLog::Hold(Held held) {
 }
 
 void RemoteLog::DropExpiredLater() {
-  if (held_.empty() || std::exchange(drops_expired_, true)) return;
+  if (held_.empty() || drops_expired_) return;
+
+  drops_expired_ = true;
   const int64_t delay_ms = held_.front().at_ms + kHeldMs + 1 - NowMs();
   dependencies_.loop->PostAfter(
       std::max<int64_t>(delay_ms, 0) * 1'000'000, [weak = weak_from_this()] {

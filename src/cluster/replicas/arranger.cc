@@ -67,6 +67,7 @@ void Arranger::Follow(std::shared_ptr<const MetadataView> view) {
   if (dependencies_.gate->caught_up()) {
     for (const GroupId group : std::exchange(outdated_, {})) Arrange(group);
   }
+
   const auto look_at = [this](const Topic& topic) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) Arrange(topic.group(i));
   };
@@ -76,7 +77,10 @@ void Arranger::Follow(std::shared_ptr<const MetadataView> view) {
                                          topic.partitions[i].deleted_before);
     }
   };
-  if (before == nullptr || (before->applied < floor_ && view_->applied >= floor_)) {
+
+  const bool reaches_floor =
+      before != nullptr && before->applied < floor_ && view_->applied >= floor_;
+  if (before == nullptr || reaches_floor) {
     std::vector<GroupId> known;
     known.reserve(lives_.size());
     for (const auto& [group, life] : lives_) known.push_back(group);
@@ -87,6 +91,7 @@ void Arranger::Follow(std::shared_ptr<const MetadataView> view) {
     }
     return;
   }
+
   decltype(Metadata::topics)::ForEachDifference(
       before->metadata.topics, view_->metadata.topics,
       [&](TopicNumber, const Topic* old, const Topic* now) {
@@ -167,6 +172,7 @@ void Arranger::Arrange(GroupId group) {
     if (wanted && view_->applied >= floor_) Open(group, *topic, *partition, /*held=*/false);
     return;
   }
+
   Life& life = found->second;
   const bool deleted = WasDeleted(metadata, group);
   switch (life.state) {
@@ -201,6 +207,7 @@ void Arranger::LookAtOpen(GroupId group, const PartitionInfo* partition) {
   }
   if (IsWorthAnotherTry(*hosted)) return Close(group, hosted->status, 0);
   if (partition == nullptr) return;
+
   const consensus::ForcedConfiguration forced =
       ForcedFor(view_->metadata, group, dependencies_.self);
   if (forced.self != NodeId() && forced != hosted->spec.forced) {
@@ -211,6 +218,7 @@ void Arranger::LookAtOpen(GroupId group, const PartitionInfo* partition) {
       life.forced = forced;
     });
   }
+
   if (hosted->replica != nullptr && hosted->replica->went_back()) {
     return AskToRebuild(hosted->replica, *partition);
   }
@@ -223,6 +231,7 @@ void Arranger::Open(GroupId group, const Topic& topic, const PartitionInfo& part
     outdated_.insert(group);
     return;
   }
+
   broker::ReplicaSpec spec;
   spec.topic = ToTopicInfo(view_->metadata, topic);
   spec.partition = PartitionOf(group);
@@ -233,12 +242,14 @@ void Arranger::Open(GroupId group, const Topic& topic, const PartitionInfo& part
   if (Contains(partition.founders, dependencies_.self)) {
     spec.founders = consensus::Configuration::OfVoters(partition.initial);
   }
+
   const bool founds =
       !held && !spec.founders.empty() && partition.replicas.front() == dependencies_.self;
   CAIRN_DCHECK(lives_.at(group).state == State::kHeld || lives_.at(group).state == State::kLeaving,
                "a replica is opened only after its closing or removal has ended");
   lives_[group] = {.state = State::kOpening};
   if (spec.topic.restored_from.empty()) return OpenHere(std::move(spec), founds);
+
   asking_[group] = 0;
   dependencies_.host->opener(group).Post(
       [self = shared_from_this(), spec = std::move(spec), founds] {
@@ -273,6 +284,7 @@ void Arranger::OnOpened(GroupId group, bool founds) {
   lives_[group].state = State::kOpen;
   const auto hosted = dependencies_.host->Find(group);
   if (hosted == nullptr) return;  // the host is stopping
+
   // Apply the changes that came while the replica was being opened.
   const PartitionInfo* const partition = view_->metadata.FindPartition(group);
   if (partition != nullptr) {
@@ -284,6 +296,7 @@ void Arranger::OnOpened(GroupId group, bool founds) {
   } else {
     Arrange(group);
   }
+
   if (!founds || hosted->replica == nullptr) return;
   for (const int64_t after_ms : kCampaignAfterMs) {
     hosted->loop->PostAfter(after_ms * 1'000'000,
@@ -393,7 +406,9 @@ void Arranger::AskToRebuild(const std::shared_ptr<consensus::RaftReplica>& repli
 
 void Arranger::Confirm(GroupId group, std::function<void(Life&, const Metadata&)> act) {
   restless_.insert(group);
-  if (!confirming_.insert(group).second) return;
+  const bool is_new = confirming_.insert(group).second;
+  if (!is_new) return;
+
   dependencies_.gate->Confirm(
       scope_.Guard([this, group, before = lives_.at(group),
                     then = std::move(act)](const MetadataGate::View& confirmed) {
@@ -415,14 +430,14 @@ void Arranger::OnMembers(GroupId group, uint64_t parting, const GroupMembers& me
   Life& life = found->second;
   if (partition == nullptr) return;
   if (Contains(partition->replicas, dependencies_.self) && !life.begins_anew) return;
+
   const bool let_go = !members.configuration.Contains(dependencies_.self);
   if (life.state == State::kOpen && let_go) {
     Close(group, Moved(), next_parting_++);
   } else if (life.state == State::kLeaving && let_go) {
     Confirm(group, [this, group, members](Life& leaving, const Metadata& confirmed) {
-      if (Contains(confirmed.FindPartition(group)->replicas, dependencies_.self) &&
-          !leaving.begins_anew)
-        return;
+      const bool is_wanted = Contains(confirmed.FindPartition(group)->replicas, dependencies_.self);
+      if (is_wanted && !leaving.begins_anew) return;
       leaving.departure = {members.term, members.committed};
       Remove(group, Moved());
     });

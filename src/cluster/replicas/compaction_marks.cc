@@ -20,13 +20,14 @@ void CompactionMarks::Take(NodeId from, const CleanReport& report,
   std::erase_if(groups_, [this](const auto& known) {
     return dependencies_.host->Find(known.first) == nullptr;
   });
+
   const base::Gather<CleanAnswer> answer(std::move(done));
   for (const CleanReport::Log& log : report.logs) {
     const auto hosted = dependencies_.host->Find(log.group);
-    if (hosted == nullptr || hosted->replica == nullptr ||
-        !(hosted->replica->is_leader() || hosted->replica->serves_reads())) {
-      continue;
-    }
+    if (hosted == nullptr || hosted->replica == nullptr) continue;
+    const bool may_lead = hosted->replica->is_leader() || hosted->replica->serves_reads();
+    if (!may_lead) continue;
+
     auto judge = scope_.Bind(
         answer.Part([this, from, log](CleanAnswer& all, bool leads, const auto& status) {
           if (leads && status.configuration_committed) all.logs.push_back(Judge(from, log, status));

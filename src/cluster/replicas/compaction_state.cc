@@ -76,6 +76,7 @@ absl::StatusOr<CompactionState> DecodeCompactionState(std::string_view text) {
   const auto wrong = [](std::string_view what) {
     return absl::DataLossError(base::StrCat(kCompactionFile, ": no line \"", what, "\""));
   };
+
   CompactionState state;
   std::vector<uint64_t> numbers;
   if (!TakeLine(text, kCompactionMagic, numbers)) return wrong(kCompactionMagic);
@@ -87,6 +88,7 @@ absl::StatusOr<CompactionState> DecodeCompactionState(std::string_view text) {
     state.last_record = Offset(numbers[0]);
   if (!TakeLine(text, "used", numbers) || numbers.size() != 1) return wrong("used");
   state.used_mark = Offset(numbers[0]);
+
   while (!text.empty()) {
     if (!TakeLine(text, "mark", numbers) || numbers.size() != 2) return wrong("mark");
     state.marks.push_back(

@@ -221,6 +221,7 @@ void Compactor::Poll(const Metadata& metadata, bool may_clean) {
   const int64_t now_ms = NowMs();
   const int64_t passed_ms = looked_ms_ == 0 ? 0 : now_ms - looked_ms_;
   looked_ms_ = now_ms;
+
   std::vector<std::pair<Hosted, const Topic*>> compacted;
   std::map<GroupId, Place> places;
   std::vector<std::pair<Hosted, const Topic*>> replicas;
@@ -231,11 +232,13 @@ void Compactor::Poll(const Metadata& metadata, bool may_clean) {
         replicas.emplace_back(std::move(hosted), &topic);
     }
   }
+
   for (const auto& [hosted, topic] : replicas) {
     const GroupId group = hosted->spec.group;
     const std::shared_ptr<const log::Log> log =
         hosted->replica != nullptr ? hosted->replica->log() : hosted->damaged_log;
     if (log == nullptr) continue;
+
     Place& place = places[group];
     if (const auto known = places_.find(group); known != places_.end()) {
       place = std::move(known->second);
@@ -250,20 +253,24 @@ void Compactor::Poll(const Metadata& metadata, bool may_clean) {
       place = {.log = log, .duty = std::move(duty)};
       LoadState(group, log);
     }
+
     if (place.state) place.state->Age(passed_ms);
     // A repair brings entries from a replica that may have used later marks.
     TellDeletions(*hosted, place, place.state && log->damaged() ? place.state->clean : Offset());
     compacted.emplace_back(hosted, topic);
   }
+
   places_ = std::move(places);
   settings_.clear();
   for (const auto& [hosted, topic] : compacted) {
     settings_[hosted->spec.group] = broker::CompactionOf(topic->settings);
   }
+
   if (now_ms - reported_ms_ >= kCleanReportEveryMs) Report();
   NoteWaiting();
   candidates_.clear();
   if (!may_clean) return;
+
   // Take turns, so that a busy partition does not keep the others waiting for ever.
   std::rotate(compacted.begin(),
               std::find_if(compacted.begin(), compacted.end(),
@@ -326,8 +333,9 @@ void Compactor::ConfirmAndBegin(const Hosted& hosted, const broker::TopicSetting
 // source of its entries. All those marks lie below its high watermark once it has caught up.
 void Compactor::TellDeletions(const broker::HostedReplica& hosted, Place& place, Offset dropped) {
   if (hosted.replica == nullptr) return;
-  if (!place.deletions_before && (hosted.replica->knows_end() || hosted.replica->serves_reads())) {
-    place.deletions_before = hosted.partition->high_watermark();
+  if (!place.deletions_before) {
+    const bool has_caught_up = hosted.replica->knows_end() || hosted.replica->serves_reads();
+    if (has_caught_up) place.deletions_before = hosted.partition->high_watermark();
   }
   if (place.deletions_before) place.deletions_before = std::max(*place.deletions_before, dropped);
   hosted.partition->SetDeletionsBefore(place.deletions_before.value_or(Offset(UINT64_MAX)));
@@ -392,7 +400,8 @@ void Compactor::TakeAnswer(const CleanAnswer& answer) {
     const CleanAnswer::Log log = StepsOf(dependencies_.limits).Receive(row, state.clean);
     const auto here = place->second.log.lock();
     // The next report must name this configuration, so send it at once.
-    if (std::exchange(place->second.configuration, log.configuration) != log.configuration) {
+    if (place->second.configuration != log.configuration) {
+      place->second.configuration = log.configuration;
       reported_ms_ = 0;
     }
     place->second.archived = log.archived;
@@ -432,6 +441,7 @@ std::optional<log::CleaningPlan> Compactor::PlanFor(const Hosted& hosted,
   if (hosted->replica == nullptr) return std::nullopt;
   const auto log = hosted->replica->log();
   if (hosted->replica->closed() || log->damaged()) return std::nullopt;
+
   const broker::CompactionSettings settings = broker::CompactionOf(topic);
   const CompactionState& state = *place.state;
   const Offset high_watermark = hosted->partition->high_watermark();
@@ -447,6 +457,7 @@ std::optional<log::CleaningPlan> Compactor::PlanFor(const Hosted& hosted,
   if (const int64_t retention_ms = broker::RetentionOf(topic).ms; retention_ms >= 0) {
     plan.merge_span_ms = retention_ms / 2;
   }
+
   uint64_t dirty = 0;
   uint64_t all = 0;
   bool is_old = false;
@@ -460,16 +471,19 @@ std::optional<log::CleaningPlan> Compactor::PlanFor(const Hosted& hosted,
     is_old = is_old || now_ms - segment->header().created_ms > settings.max_lag_ms;
     plan.limit = segment->end_offset();
   }
+
   // Another replica has cleaned that far, so the records are archived and old enough.
   // A pass copies whole segments, so the last one must not end in entries that Raft may truncate.
   const auto sealed = log->sealed_segments();
   const auto last = std::ranges::find_if(
       sealed, [&](const auto& segment) { return segment->end_offset() >= place.wanted; });
-  if (place.wanted > state.clean && last != sealed.end() &&
-      (*last)->end_offset() <= high_watermark && place.wanted <= decided) {
+  const bool is_wanted_committed =
+      last != sealed.end() && (*last)->end_offset() <= high_watermark && place.wanted <= decided;
+  if (place.wanted > state.clean && is_wanted_committed) {
     plan.limit = place.wanted;
     return plan;
   }
+
   if (all == 0 || !broker::IsCompacted(topic)) return std::nullopt;
   const bool due =
       plan.limit > state.clean &&
@@ -505,6 +519,7 @@ void Compactor::OnPassDone(GroupId group, const log::Log* log, const absl::Statu
   if (place == places_.end() || !place->second.state || place->second.log.lock().get() != log) {
     return;
   }
+
   if (!status.ok()) {
     // The log was closed or removed, or begins later by now.
     const bool passing = absl::IsAborted(status) || absl::IsUnavailable(status) ||
@@ -518,6 +533,7 @@ void Compactor::OnPassDone(GroupId group, const log::Log* log, const absl::Statu
     if (!passing) place->second.duty->Report(status);  // otherwise it only stays due
     return;
   }
+
   // Marks may have come meanwhile.
   state.marks = place->second.state->marks;
   place->second.state = std::move(state);

@@ -129,6 +129,7 @@ class Recoverer {
       }
       lost_.insert(node->id);
     }
+
     for (const auto& [id, node] : metadata_.nodes) {
       if (!node.is_member()) lost_.insert(id);
     }
@@ -143,6 +144,7 @@ class Recoverer {
     if (state.configurations.empty()) return absl::OkStatus();  // the replica is no member yet
     const Configuration& now = state.configurations.rbegin()->second;
     if (!now.Contains(self_)) return absl::OkStatus();
+
     const size_t voters = now.voter_count();
     const size_t left = VotersLeft(now, lost_);
     if (left * 2 > voters) {
@@ -152,6 +154,7 @@ class Recoverer {
       }
       return absl::OkStatus();
     }
+
     CAIRN_ASSIGN_OR_RETURN(const auto stored, stable_.Load(group));
     consensus::StableStore::Changes changes(group);
     for (const auto& [index, configuration] : state.configurations) {
@@ -163,6 +166,7 @@ class Recoverer {
         informed_ && wanted && left > 0 && left * 2 == voters && state.lost_term == Term();
     if (!whole) MarkLoss(group, state, end, changes);
     changes_.push_back(std::move(changes));
+
     const consensus::Configuration after = WithoutLost(now, lost_, self_);
     plan_.groups.push_back({.name = metadata_.GroupText(group),
                             .before = now,
@@ -191,6 +195,7 @@ class Recoverer {
     CAIRN_ASSIGN_OR_RETURN(const auto here,
                            replicas.Load({.self = self_, .discard = request_.without_journal}));
     const std::set<GroupId> held(here.begin(), here.end());
+
     for (const auto& [number, topic] : metadata_.topics) {
       const broker::TopicInfo info = ToTopicInfo(metadata_, topic);
       for (size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -249,6 +254,7 @@ absl::StatusOr<RecoveryPlan> Recover(const RecoveryDependencies& given,
   RecoveryDependencies with = given;
   const auto overlay = env::NewOverlayFileSystem(*given.fs, data_dir);
   if (request.dry_run) with.fs = overlay.get();
+
   // Check first, because Open would create a missing directory.
   if (!with.fs->Stat(env::JoinPath(data_dir, "cairn.json")).ok()) {
     return absl::NotFoundError(
@@ -260,6 +266,7 @@ absl::StatusOr<RecoveryPlan> Recover(const RecoveryDependencies& given,
     return absl::FailedPreconditionError(base::StrCat(
         data_dir, " does not belong to a cluster yet, so there is nothing to recover"));
   }
+
   CAIRN_ASSIGN_OR_RETURN(const auto store, with.open_store(directory->stable_path()));
   consensus::StableStore stable(*store, *with.disk);
   Recoverer recoverer(with, stable, *directory, request);

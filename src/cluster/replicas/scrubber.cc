@@ -56,7 +56,8 @@ int64_t Scrubber::IntervalMs() const {
 void Scrubber::Poll() {
   CAIRN_DCHECK_ON(core_.loop());
   const int64_t now_ms = core_.NowMs();
-  const int64_t elapsed_ms = now_ms - std::exchange(polled_ms_, now_ms).value_or(now_ms);
+  const int64_t elapsed_ms = now_ms - polled_ms_.value_or(now_ms);
+  polled_ms_ = now_ms;
   if (IntervalMs() == 0) {
     retries_.clear();
     return position_duty_.Cancel();
@@ -190,7 +191,9 @@ void Scrubber::TakeNextLog() {
 }
 
 void Scrubber::LoadPosition() {
-  if (std::exchange(uses_store_, true)) return;
+  if (uses_store_) return;
+
+  uses_store_ = true;
   auto done = core_.scope.Bind([this](const absl::StatusOr<Position>& position) {
     uses_store_ = false;
     position_duty_.Report(position.status());

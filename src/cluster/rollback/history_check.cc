@@ -83,7 +83,8 @@ void HistoryCheck::Poll() {
 
     // A replica that was being reopened is not listed, so a finding is looked for again.
     remaining_checks_ = kChecksAfterRollback;
-    if (!std::exchange(has_logged_, true)) {
+    if (!has_logged_) {
+      has_logged_ = true;
       core_.Event(EventLevel::kError, "replicas differ", {{"error", Trouble()}});
     }
   });

@@ -147,8 +147,10 @@ std::vector<std::string> Readmission::Troubles() const {
   size_t conflicts = 0;
   for (const auto& hosted : core_.host->Troubled()) {
     const auto conflict = hosted->replica != nullptr ? hosted->replica->conflict() : std::nullopt;
-    if (!conflict || ++conflicts > 1) continue;
-    lines.push_back(DescribeConflict(view->metadata, hosted->spec.group, *conflict));
+    if (!conflict) continue;
+    ++conflicts;
+    if (conflicts == 1)
+      lines.push_back(DescribeConflict(view->metadata, hosted->spec.group, *conflict));
   }
   if (conflicts > 1) {
     lines.push_back(base::StrCat(conflicts - 1,

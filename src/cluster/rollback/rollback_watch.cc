@@ -180,7 +180,8 @@ absl::Status RollbackWatch::ValidateOwnMark(const consensus::PeerIdentity& peer,
     const base::MutexLock lock(mutex_);
     if (met_.size() < kMaxNodes) met_.insert(peer.node);
     // A node without an ID is not the one that the peer remembers.
-    if (!is_found_ && (core_.id() == NodeId() || history_.Includes(mark))) return absl::OkStatus();
+    const bool is_mark_valid = core_.id() == NodeId() || history_.Includes(mark);
+    if (!is_found_ && is_mark_valid) return absl::OkStatus();
     if (!is_found_) history_.NoteRollback(mark);
     is_found_ = true;
   }

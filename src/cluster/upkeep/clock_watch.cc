@@ -30,6 +30,7 @@ ClockWatch::ClockWatch(Dependencies dependencies, int64_t right_ms, int64_t last
 void ClockWatch::Poll(const Metadata& metadata) {
   // A node that has just joined does not know the other nodes yet.
   if (metadata.FindNode(dependencies_.self) == nullptr) return;
+
   self_argument_ = NodeArgument(metadata, dependencies_.self);
   others_.clear();
   for (const auto& [node, info] : metadata.nodes) {
@@ -38,10 +39,12 @@ void ClockWatch::Poll(const Metadata& metadata) {
       others_[node] = metadata.NodeText(node);
     }
   }
+
   std::erase_if(said_, [this](const auto& said) {
     return !others_.contains(said.first) || NowMs() - said.second.at_ms > kFreshMs;
   });
   if (store_said_ && NowMs() - store_said_->at_ms > kFreshMs) store_said_.reset();
+
   // Without any reading the node cannot judge, so it asks on every Poll.
   if (!asked_ms_ || said_.empty() || NowMs() - *asked_ms_ >= kAskEveryMs) {
     asked_ms_ = NowMs();
@@ -103,6 +106,7 @@ void ClockWatch::Judge() {
   };
   for (const auto& [node, said] : said_) compare(others_.at(node), said);
   if (store_said_) compare("the archive's store", *store_said_);
+
   if (evidence.others.empty()) {
     const std::optional<int64_t> jump_ms = JumpMs();
     if (!jump_ms) return;
@@ -117,6 +121,7 @@ void ClockWatch::Judge() {
         self_argument_.empty() ? base::StrCat(dependencies_.self.value()) : self_argument_;
     evidence.confirm_with = "cairn cluster confirm-clock " + self;
   }
+
   ClockJudgement judgement = JudgeClock(evidence);
   dependencies_.clock->Set(judgement.right, judgement.error_ms);
   const bool changed = trouble_.empty() != judgement.trouble.empty();

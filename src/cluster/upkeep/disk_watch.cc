@@ -74,6 +74,7 @@ void DiskWatch::Poll() {
     return Set(absl::UnavailableError(
         base::StrCat("its disk hangs: a small write has been pending for ", looks_, " s")));
   }
+
   // A failed probe is repeated with the next Poll.
   if (looks_ < kProbeEvery && state().status.ok()) return;
   probing_ = true;
@@ -112,6 +113,7 @@ void DiskWatch::OnProbed(const absl::Status& status, int64_t took_ms, DiskState 
     // On a node that lacks CPU, the time says nothing about the disk.
     if (!dependencies_.cpu_delay->IsStarved(NowMs())) sync_ms_.push_back(took_ms);
   }
+
   if (sync_ms_.size() > kTimedProbes) sync_ms_.pop_front();
   if (measured.use) measured.use->sync_ms = MedianSyncMs();
   {
@@ -119,6 +121,7 @@ void DiskWatch::OnProbed(const absl::Status& status, int64_t took_ms, DiskState 
     state_.free_bytes = measured.free_bytes;
     state_.use = measured.use;
   }
+
   const auto info = base::GetErrorInfo(status);
   const bool asked = !info || info->reason != base::reason::kOutOfDescriptors;
   if (status.ok() || !asked) return Set(absl::OkStatus());

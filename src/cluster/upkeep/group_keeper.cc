@@ -30,6 +30,7 @@ GroupView ViewOfLedGroup(const GroupKeeper& keeper, GroupId group,
   view.reported_ms = keeper.now_ms;
   view.configuration = status.configuration;
   view.may_change = keeper.informed && status.own_term_committed && status.configuration_committed;
+
   const auto damaged = reachability.damaged.find(group);
   const auto add = [&](NodeId node) {
     if (view.members.contains(node)) return;
@@ -44,6 +45,7 @@ GroupView ViewOfLedGroup(const GroupKeeper& keeper, GroupId group,
     member.unfit_to_lead = node == keeper.self
                                ? keeper.is_starting
                                : !reachability.contacts->MayLead(node, status.configuration);
+
     const auto follower = status.followers.find(node);
     if (node == keeper.self) {
       member.lag_entries = 0;
@@ -57,6 +59,7 @@ GroupView ViewOfLedGroup(const GroupKeeper& keeper, GroupId group,
     }
     view.members[node] = member;
   };
+
   for (const consensus::Member& member : status.configuration.members()) add(member.node);
   for (const NodeId node : target.voters) add(node);
   for (const NodeId node : target.standbys) add(node);
@@ -238,7 +241,8 @@ void GroupKeeper::KeepPartition(consensus::RaftReplica& replica, const Topic& to
   if (!is_proven || !is_verified) step.reset();
 
   // Once there is a record, the controller relies on it, even if an older node has returned.
-  if (view.may_change && (records_voters || !partition.recorded.voters.empty())) {
+  const bool keeps_record = records_voters || !partition.recorded.voters.empty();
+  if (view.may_change && keeps_record) {
     const CommittedVoters committed{
         .group = group,
         .voters = VotersOf(status.configuration),

@@ -11,8 +11,8 @@ constexpr size_t kMaxLaggingReplicas = 100'000;
 std::vector<NodeId> LaggingIn(const GroupView& view) {
   std::vector<NodeId> nodes;
   for (const auto& [node, member] : view.members) {
-    if (node != view.leader && (member.lags() || !view.configuration.IsVoter(node)))
-      nodes.push_back(node);
+    const bool is_behind = member.lags() || !view.configuration.IsVoter(node);
+    if (node != view.leader && is_behind) nodes.push_back(node);
   }
   return nodes;
 }
@@ -34,15 +34,20 @@ void LedGroups::VisitChangedTopics(const Metadata& before, const Metadata& now) 
 bool LedGroups::Update(KeptGroups& kept) {
   bool lags_changed = false;
   for (const GroupId group : kept.not_led) {
-    if (views_.erase(group) > 0) reports_all_ = true;
-    if (lagging_.erase(group) > 0) lags_changed = true;
+    const bool was_led = views_.erase(group) > 0;
+    const bool was_lagging = lagging_.erase(group) > 0;
+    if (was_led) reports_all_ = true;
+    if (was_lagging) lags_changed = true;
     unreported_.erase(group);
   }
   for (auto& [group, view] : kept.views) {
     if (const std::vector<NodeId> nodes = LaggingIn(view); nodes.empty()) {
-      lags_changed = lagging_.erase(group) > 0 || lags_changed;
+      const bool was_lagging = lagging_.erase(group) > 0;
+      if (was_lagging) lags_changed = true;
     } else {
-      lags_changed = std::exchange(lagging_[group], nodes) != nodes || lags_changed;
+      auto& known = lagging_[group];
+      if (known != nodes) lags_changed = true;
+      known = nodes;
     }
     views_[group] = std::move(view);
     unreported_.insert(group);
@@ -67,7 +72,8 @@ std::vector<GroupReport> LedGroups::TakeUnreported() {
     if (parts.empty() || parts.back().size() == kMaxGroupsPerReport) parts.emplace_back();
     parts.back().emplace_hint(parts.back().end(), group, view);
   };
-  if (std::exchange(reports_all_, false)) {
+  if (reports_all_) {
+    reports_all_ = false;
     for (const auto& [group, view] : views_) add(group, view);
   } else {
     for (const GroupId group : unreported_) add(group, views_.at(group));

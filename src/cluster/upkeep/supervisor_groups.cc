@@ -43,7 +43,8 @@ std::set<NodeId> NodesThatCatchUp(const std::vector<LagReport::Replica>& lagging
   std::map<NodeId, size_t> counts;
   std::set<NodeId> nodes;
   for (const auto& [group, node] : lagging) {
-    if (++counts[node] > kMaxLaggingOfPreferredLeader) nodes.insert(node);
+    ++counts[node];
+    if (counts[node] > kMaxLaggingOfPreferredLeader) nodes.insert(node);
   }
   return nodes;
 }
@@ -64,8 +65,9 @@ struct ShardRound {
 void VisitLedGroup(ShardRound& round, GroupId group) {
   const Metadata& metadata = round.view->metadata;
   const auto hosted = round.host->Find(group);
-  if (hosted == nullptr || hosted->replica == nullptr || !hosted->replica->is_leader() ||
-      metadata.FindPartition(group) == nullptr) {
+  const bool leads =
+      hosted != nullptr && hosted->replica != nullptr && hosted->replica->is_leader();
+  if (!leads || metadata.FindPartition(group) == nullptr) {
     return round.kept.not_led.push_back(group);
   }
 
@@ -102,8 +104,10 @@ void PostRound(env::Executor& loop, ShardRound posted) {
 void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view, int64_t now_ms) {
   // More rounds would only add to the work of a shard that is behind.
   const bool has_to_look = IsController() && !looked_;
-  if (round_began_ms_ || (now_ms < next_round_ms_ && !has_to_look)) return;
+  const bool is_due = now_ms >= next_round_ms_ || has_to_look;
+  if (round_began_ms_ || !is_due) return;
   round_began_ms_ = now_ms;
+
   GroupKeeper keeper = Keeper(now_ms);
   // Until the node is informed, its metadata may be old and ask for members that were removed.
   const auto controller = dependencies_.controller->shared_replica();
@@ -120,15 +124,18 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
       if (!*stopped) groups_.Visit(group);
     });
   };
+
   if (!keeper_ || !keeper.JudgesLike(*keeper_)) {
     groups_.VisitAll();
     has_news_ = true;
   }
   keeper_ = keeper;
-  if (const auto before = std::exchange(kept_view_, view); before != nullptr && before != view) {
+  const auto before = std::exchange(kept_view_, view);
+  if (before != nullptr && before != view) {
     groups_.VisitChangedTopics(before->metadata, view->metadata);
     has_news_ = true;
   }
+
   // Every shard takes part, so that no report vouches for a shard that hangs.
   broker::ReplicaHost* const host = dependencies_.host;
   env::ByExecutor<GroupId> due;
@@ -138,6 +145,7 @@ void Supervisor::KeepPartitions(const std::shared_ptr<const MetadataView>& view,
   // A node that is away gets no leadership in any case, and its groups may sleep.
   std::erase_if(catching_up,
                 [this](NodeId node) { return !reachability_->since_ms.contains(node); });
+
   const base::Gather<KeptGroups> round([this](KeptGroups kept) { EndRound(std::move(kept)); });
   for (auto& [loop, groups] : due) {
     PostRound(*loop, {.keeper = keeper,
@@ -167,14 +175,19 @@ void Supervisor::EndRound(KeptGroups kept) {
 
 // After a failure, a later round finds the same notes again.
 void Supervisor::RecordVotersOf(std::vector<RecordVoters::Note> notes) {
-  if (notes.empty() || std::exchange(records_voters_, true)) return;
+  if (notes.empty() || records_voters_) return;
+
+  records_voters_ = true;
   if (notes.size() > kMaxPartitionsPerRecovery) notes.resize(kMaxPartitionsPerRecovery);
   const bool holds_steps =
       std::ranges::any_of(notes, [](const auto& note) { return note.changing != NodeId(); });
   dependencies_.peers->CallLeader<calls::RunCommand>(
       kControllerGroup, RecordVoters{std::move(notes)},
       scope_.Bind([this, holds_steps](const absl::StatusOr<CommandResponse>& response) {
-        if (!response.ok()) return void(records_voters_ = false);
+        if (!response.ok()) {
+          records_voters_ = false;
+          return;
+        }
         dependencies_.controller->WhenApplied(response->applied, scope_.Bind([this, holds_steps] {
           // The round that takes the steps sends no notes, so rounds never chase each other.
           if (holds_steps) TickNow();
@@ -188,17 +201,20 @@ void Supervisor::SendReport() {
   const int64_t now_ms = NowMs();
   const NodeId controller = LastController();
   if (groups_.views().empty() || controller.value() == 0) return;
-  if (std::exchange(reported_to_, controller) != controller) {
+  if (reported_to_ != controller) {
+    reported_to_ = controller;
     groups_.ReportAll();  // a new controller knows nothing yet
   } else if (is_reporting_ || now_ms - reported_ms_ < kReportEveryMs) {
     return;
   }
   reported_ms_ = now_ms;
+
   const auto view = dependencies_.controller->view();
   if (controller != dependencies_.self &&
       !Supports(view->metadata, controller, feature::kReportChanges)) {
     return SendWholeReport(controller, Supports(view->metadata, controller, feature::kLagReports));
   }
+
   GroupChanges changes{.unchanged = static_cast<int32_t>(groups_.views().size())};
   std::vector<GroupReport> reports = groups_.TakeUnreported();
   for (const GroupReport& report : reports)
@@ -208,6 +224,7 @@ void Supervisor::SendReport() {
     if (!status.ok()) groups_.ReportAll();
     if (absl::IsAborted(status)) reported_ms_ = 0;
   };
+
   if (controller == dependencies_.self)
     return done(TakeReports(controller, std::move(reports), changes.unchanged));
   for (const GroupReport& report : reports) changes.reports.push_back(Encode(report));
@@ -253,8 +270,10 @@ absl::Status Supervisor::TakeReports(NodeId from, std::vector<GroupReport> repor
         {kControllerGroup, "ignored a report", from, kWhy});
     return absl::UnavailableError(base::AbslView(kWhy));
   }
+
   const int64_t last_ms = changes_taken_ms_[from];
-  const int64_t now_ms = changes_taken_ms_[from] = std::max(NowMs(), last_ms + 1);
+  const int64_t now_ms = std::max(NowMs(), last_ms + 1);
+  changes_taken_ms_[from] = now_ms;
   for (GroupReport& report : reports) {
     for (auto& [group, reported] : report) {
       GroupView& view = observed_.groups[group];
@@ -265,6 +284,7 @@ absl::Status Supervisor::TakeReports(NodeId from, std::vector<GroupReport> repor
       view.reported_ms = now_ms;
     }
   }
+
   if (unchanged == 0) return absl::OkStatus();
   std::vector<GroupView*> others;
   for (auto& [group, view] : observed_.groups) {

@@ -112,10 +112,8 @@ class Balancer {
     std::tuple<size_t, bool, std::tuple<size_t, uint64_t>> best_cost;
     for (size_t to = 0; to < model_.nodes.size(); ++to) {
       const size_t in_rack = model_.InRackOf(to, partition, from);
-      if (in_rack >= rack_limit || !stable_[to] || model_.Holds(to, partition) ||
-          !Fits(to, partition, MoveReason::kRacks)) {
-        continue;
-      }
+      const bool is_candidate = in_rack < rack_limit && stable_[to] && !model_.Holds(to, partition);
+      if (!is_candidate || !Fits(to, partition, MoveReason::kRacks)) continue;
       const std::tuple cost(in_rack, model_.nodes[to].slow,
                             LoadOf(to, model_.partitions[partition].topic));
       if (best && cost >= best_cost) continue;
@@ -205,6 +203,7 @@ class Balancer {
       for (size_t node = 0; node < counts.size(); ++node) {
         counts[node] = model_.PartitionsOn(node, topic).size();
       }
+
       moved = false;
       // The topic waits for the widest gap. Moves across narrower ones would be undone later.
       const bool has_gap = FindPair(counts, 2, [&](size_t from, size_t to) {
@@ -237,11 +236,13 @@ class Balancer {
     std::optional<size_t> best;
     for (const size_t partition : model_.nodes[from].partitions) {
       const uint64_t weight = model_.WeightOf(partition);
-      if (weight > limit || (best && weight <= model_.WeightOf(*best))) continue;
+      const bool is_better = weight <= limit && (!best || weight > model_.WeightOf(*best));
+      if (!is_better || !MaySpread(partition, from, to)) continue;
+
       const size_t topic = model_.partitions[partition].topic;
-      if (MaySpread(partition, from, to) &&
-          model_.PartitionsOn(from, topic).size() > model_.PartitionsOn(to, topic).size() &&
-          !HasJustArrived(partition, from) && MayLeave(partition, from)) {
+      const bool keeps_topic_even =
+          model_.PartitionsOn(from, topic).size() > model_.PartitionsOn(to, topic).size();
+      if (keeps_topic_even && !HasJustArrived(partition, from) && MayLeave(partition, from)) {
         best = partition;
       }
     }
@@ -296,6 +297,7 @@ class Balancer {
     weights.reserve(model_.nodes.size());
     for (const BalanceModel::Node& node : model_.nodes) weights.push_back(node.weight);
     if (weights.empty()) return false;
+
     const uint64_t mean =
         std::accumulate(weights.begin(), weights.end(), uint64_t{0}) / weights.size();
     const uint64_t gap = std::max(mean / 100 * kWeightGapPercent, 2 * kMinReplicaWeight);
@@ -306,6 +308,7 @@ class Balancer {
       return partition.has_value();
     });
     if (has_move) return moved;
+
     FindPair(weights, gap, [&](size_t from, size_t to) {
       const std::optional<Swap> swap = BestToSwap(from, to);
       moved = swap && TrySwap(*swap, from, to);

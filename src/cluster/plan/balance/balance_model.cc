@@ -33,6 +33,7 @@ BalanceModel::BalanceModel(const Metadata& metadata, const Observed& observed) {
                      .slow = seen.slow_ms.has_value(),
                      .used_bytes = seen.disk ? seen.disk->other_bytes() : 0});
   }
+
   partitions.reserve(static_cast<size_t>(metadata.partition_count()));
   auto next_size = observed.log_bytes.begin();
   auto next_peak = observed.peak_bytes.begin();
@@ -40,6 +41,7 @@ BalanceModel::BalanceModel(const Metadata& metadata, const Observed& observed) {
     const auto factor = static_cast<size_t>(metadata.ReplicationFactor(topic));
     topic_starts.push_back(partitions.size());
     leader_nodes.push_back(PreferredLeadersOf(metadata, topic));
+
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const std::vector<NodeId>& replicas = topic.partitions[i].replicas;
       const uint64_t* const bytes = SeekGroup(observed.log_bytes, next_size, topic.group(i));
@@ -49,6 +51,7 @@ BalanceModel::BalanceModel(const Metadata& metadata, const Observed& observed) {
                             .topic = topic_starts.size() - 1,
                             .bytes = bytes == nullptr ? 0 : *bytes,
                             .weight = std::max(peak == nullptr ? 0 : *peak, kMinReplicaWeight)});
+
       Partition& partition = partitions.back();
       for (const NodeId id : replicas) {
         const auto active = indexes.find(id);
@@ -59,6 +62,7 @@ BalanceModel::BalanceModel(const Metadata& metadata, const Observed& observed) {
         node.weight += WeightOf(index);
         node.used_bytes += partition.bytes;
       }
+
       partition.fixed =
           bytes == nullptr || replicas.size() != factor || partition.nodes.size() != factor;
       partition.preferred = leader_nodes.back().get();

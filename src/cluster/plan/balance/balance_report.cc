@@ -37,12 +37,14 @@ std::optional<BalanceReport::Move> MoveUnderWay(const Observed& observed, int64_
   if (view.configuration.empty() || IsSettled(view.configuration, TargetOf(partition))) {
     return std::nullopt;
   }
+
   BalanceReport::Move move{.group = group, .leader = view.leader};
   for (const consensus::Member& member : view.configuration.members()) {
     if (member.role != consensus::MemberRole::kVoter) continue;
     move.voters.push_back(member.node);
     if (!Contains(partition.replicas, member.node)) move.from.push_back(member.node);
   }
+
   const auto noted = observed.moves.find(group);
   const MoveNote note = noted == observed.moves.end() ? MoveNote() : noted->second;
   move.reason = static_cast<uint8_t>(note.reason);
@@ -102,6 +104,7 @@ void AddPreview(const Metadata& metadata, const Observed& observed, int64_t now_
       metadata, observed, now_ms,
       {.marks = MarksOf(metadata.settings), .max_moves = kMaxPreviewMoves, .preview = true});
   report.truncated = report.truncated || moves.size() >= kMaxPreviewMoves;
+
   for (const ReplicaMove& move : moves) {
     auto& replicas =
         std::ranges::lower_bound(partitions, move.group, {}, &LedPartition::group)->replicas;
@@ -112,6 +115,7 @@ void AddPreview(const Metadata& metadata, const Observed& observed, int64_t now_
                               .reason = static_cast<uint8_t>(move.reason),
                               .bytes = LogBytesOf(observed, move.group).value_or(0)});
   }
+
   std::set<NodeId> active;
   for (const auto& [id, node] : metadata.nodes) {
     if (node.state == NodeState::kActive && observed.Hears(id)) active.insert(id);
@@ -127,6 +131,7 @@ void AddLoads(const Metadata& metadata, const Observed& observed,
     load.bytes += bytes;
     if (leads) ++load.leaders;
   };
+
   for (const LedPartition& partition : partitions) {
     const uint64_t bytes = LogBytesOf(observed, partition.group).value_or(0);
     for (const NodeId node : partition.replicas) {
@@ -139,6 +144,7 @@ void AddLoads(const Metadata& metadata, const Observed& observed,
       count(nodes[member.node].now, bytes, member.node == view->second.leader);
     }
   }
+
   for (const auto& [id, info] : metadata.nodes) {
     if (!info.is_member()) continue;
     BalanceReport::Node& node = nodes[id];
@@ -163,6 +169,7 @@ std::vector<BalanceReport::Exposure> Exposures(const Metadata& metadata, const O
   for (const auto& [id, node] : metadata.nodes) {
     if (node.state == NodeState::kActive) held[id];
   }
+
   for (const auto& [number, topic] : metadata.topics) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const Replica replica{LogBytesOf(observed, topic.group(i)).value_or(0), &topic.partitions[i]};
@@ -173,6 +180,7 @@ std::vector<BalanceReport::Exposure> Exposures(const Metadata& metadata, const O
       }
     }
   }
+
   const DiskSpace before(metadata, observed, now_ms, MarksOf(metadata.settings));
   std::vector<BalanceReport::Exposure> exposures;
   for (auto& [lost, replicas] : held) {
@@ -180,6 +188,7 @@ std::vector<BalanceReport::Exposure> Exposures(const Metadata& metadata, const O
         exposures.emplace_back(BalanceReport::Exposure{.node = lost});
     DiskSpace space = before;
     std::ranges::stable_sort(replicas, std::greater(), &Replica::bytes);
+
     for (const Replica& replica : replicas) {
       bool has_node = false;
       const auto taker = std::ranges::find_if(held, [&](const auto& other) {
@@ -206,6 +215,7 @@ void AddDiskWaits(const Metadata& metadata, const Observed& observed, std::vecto
     const std::optional<DiskUse>& disk = node.second.disk;
     return node.second.reachable && disk && !IsAbove(disk->used_bytes, *disk, marks.urgent);
   });
+
   for (const auto& [id, seen] : observed.nodes) {
     if (!seen.reachable) continue;
     if (seen.syncs_slowly) {
@@ -214,11 +224,10 @@ void AddDiskWaits(const Metadata& metadata, const Observed& observed, std::vecto
            base::StrCat("its disk is slow: a small write takes ", seen.sync_ms.value_or(0),
                         " ms; other replicas take over its leaderships")});
     }
+
     // A full disk has a line of its own.
-    if (!seen.disk || seen.disk_trouble ||
-        !IsAbove(seen.disk->used_bytes, *seen.disk, marks.high)) {
-      continue;
-    }
+    const bool is_above_mark = seen.disk && IsAbove(seen.disk->used_bytes, *seen.disk, marks.high);
+    if (!is_above_mark || seen.disk_trouble) continue;
     if (!some_have_room && seen.disk->replica_bytes < seen.disk->used_bytes / kNegligibleShare) {
       continue;
     }
@@ -254,6 +263,7 @@ void AddRackWait(const Metadata& metadata, const Observed& observed, int64_t now
     racks[id] = RackOf(node);
     if (node.state == NodeState::kActive) ++rack_sizes[racks[id]];
   }
+
   std::vector<GroupId> exposed;
   for (const auto& [number, topic] : metadata.topics) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -263,6 +273,7 @@ void AddRackWait(const Metadata& metadata, const Observed& observed, int64_t now
     }
   }
   if (exposed.empty()) return;
+
   std::string about = metadata.GroupText(exposed.front());
   if (exposed.size() > 1) about += base::StrCat(" and ", Plural(exposed.size() - 1, "other"));
   const std::string why = WhyBalanceWaits(metadata, observed, now_ms);

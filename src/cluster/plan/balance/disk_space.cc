@@ -27,7 +27,11 @@ std::map<NodeId, HeldBytes> BytesByNode(const Metadata& metadata, const Observed
     const bool reported = view != observed.groups.end();
     for (const NodeId node : partition->replicas) {
       const bool arrives = reported && !view->second.configuration.IsVoter(node);
-      (arrives ? held[node].arriving : held[node].voting) += bytes;
+      if (arrives) {
+        held[node].arriving += bytes;
+      } else {
+        held[node].voting += bytes;
+      }
     }
     if (!reported) continue;
     for (const consensus::Member& member : view->second.configuration.members()) {
@@ -47,6 +51,7 @@ DiskSpace::DiskSpace(const Metadata& metadata, const Observed& observed, int64_t
     Disk& disk = disks_[id];
     disk.trouble = seen.disk_trouble;
     disk.awaited = now_ms - std::max(seen.reachable_since_ms, observed.since_ms) < kSilentMs;
+
     if (seen.disk) {
       // The node's own figure includes the logs whose size no leader has reported.
       const uint64_t bytes =

@@ -107,15 +107,16 @@ class LeaderChains {
       const NodeId from = queue[head];
       const auto led = led_by_.find(from);
       if (led == led_by_.end()) continue;
+
       for (const size_t partition : led->second) {
         for (const NodeId to : partitions_[partition].replicas) {
-          if (to == heavy || reached_from.contains(to) || !MayLead(partitions_[partition], to) ||
-              !KeepsTopicEven(partition, from, to)) {
-            continue;
-          }
+          const bool is_reached = to == heavy || reached_from.contains(to);
+          if (is_reached || !MayLead(partitions_[partition], to)) continue;
+          if (!KeepsTopicEven(partition, from, to)) continue;
           reached_from[to] = {from, partition};
           queue.push_back(to);
           if (leads_.at(to) > leads_.at(heavy) - 2) continue;
+
           std::vector<Hand> chain;
           for (NodeId node = to; node != heavy; node = reached_from[node].first) {
             chain.push_back({reached_from[node].second, node});

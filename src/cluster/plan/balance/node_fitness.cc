@@ -64,11 +64,13 @@ void JudgeSlowDisks(Observed& observed, int64_t now_ms) {
     if (seen.reachable && seen.slow_ms) ++slow;
   }
   if (measured.empty()) return;
+
   std::ranges::stable_sort(measured, [](const NodeObservation* a, const NodeObservation* b) {
     return *a->sync_ms > *b->sync_ms;
   });
   const int64_t median_ms = *measured[measured.size() / 2]->sync_ms;
   const int64_t limit_ms = std::max(kSlowSyncMs, kSlowSyncFactor * median_ms);
+
   for (NodeObservation* const seen : measured) {
     seen->syncs_slowly = false;
     if (!seen->slow_ms) {

@@ -92,12 +92,14 @@ ApplyResult ApplyTo(Metadata& metadata, const InitCluster& c) {
         base::reason::kClusterExists,
         {{"cluster_id", metadata.cluster_id.ToString()}, {"offered_id", c.cluster_id.ToString()}});
   }
+
   CAIRN_RETURN_IF_ERROR(CheckTime(c.time_ms));
   CAIRN_RETURN_IF_ERROR(ValidateDescription(c.node));
   CAIRN_RETURN_IF_ERROR(ValidateClusterSettings(c.settings));
   if (c.cluster_id.is_nil() || c.node_uuid.is_nil()) {
     return absl::InvalidArgumentError("a cluster and its first node need a uuid");
   }
+
   metadata.cluster_id = c.cluster_id;
   metadata.settings = c.settings;
   return CommandResult{.node = AddNode(metadata, c.node_uuid, c.node, c.time_ms)};
@@ -108,10 +110,12 @@ ApplyResult ApplyTo(Metadata& metadata, const RegisterNode& c) {
     if (!known->is_member()) return NodeRemoved(*known);
     return CommandResult{.node = known->id};
   }
+
   CAIRN_RETURN_IF_ERROR(CheckTime(c.time_ms));
   CAIRN_RETURN_IF_ERROR(ValidateDescription(c.node));
   if (c.uuid.is_nil()) return absl::InvalidArgumentError("a node needs a uuid");
   CAIRN_RETURN_IF_ERROR(CheckFeatureLevel(c.node, metadata.feature_level));
+
   const NodeInfo* holder = metadata.FindNodeByName(c.node.name);
   if (holder != nullptr && holder->id != c.replaces) return NameTaken(*holder, c.uuid);
   const size_t members = metadata.nodes.size() - metadata.node_count(NodeState::kRemoved);
@@ -120,6 +124,7 @@ ApplyResult ApplyTo(Metadata& metadata, const RegisterNode& c) {
                                                      metadata.nodes.size(), "; the limits are ",
                                                      kMaxNodes, " and ", kMaxNodesEver));
   }
+
   if (holder != nullptr) {
     NodeInfo& replaced = metadata.nodes[holder->id];
     replaced.state = NodeState::kDead;
@@ -158,6 +163,7 @@ ApplyResult ApplyTo(Metadata& metadata, const SetNodeState& c) {
                      "join as a new node, with an empty data directory"),
         base::reason::kNodeRemoved, {{"node_id", base::StrCat(node->id.value())}});
   }
+
   if (node->state == c.state) return CommandResult{};
   if (c.state != NodeState::kDead) {
     CAIRN_RETURN_IF_ERROR(CheckName(metadata, node->description.name, node->id, node->uuid));

@@ -151,6 +151,7 @@ ApplyResult ApplyTo(Metadata& metadata, const CreateTopic& c) {
   CAIRN_RETURN_IF_ERROR(broker::ValidateTopicSettings(c.settings));
   CAIRN_RETURN_IF_ERROR(broker::CheckSchemaTopic(c.name, c.partitions.size(), c.settings));
   CAIRN_RETURN_IF_ERROR(CheckCompactable(c.settings, c.restored_from));
+
   if (metadata.FindTopic(c.name) != nullptr) {
     return base::MakeError(absl::StatusCode::kAlreadyExists,
                            base::StrCat("topic \"", c.name, "\" already exists"),
@@ -165,6 +166,7 @@ ApplyResult ApplyTo(Metadata& metadata, const CreateTopic& c) {
                                                    " bytes; up to ", kMaxRestoredFromBytes,
                                                    " are allowed"));
   }
+
   Topic topic;
   topic.number = metadata.next_topic;
   topic.name = c.name;
@@ -178,6 +180,7 @@ ApplyResult ApplyTo(Metadata& metadata, const CreateTopic& c) {
     topic.partitions.push_back({.replicas = replicas, .initial = replicas, .founders = replicas});
   }
   CAIRN_RETURN_IF_ERROR(SetRestoredOffsets(c, topic));
+
   ++metadata.next_topic;
   // A random base already keeps the IDs apart. Without one, only the first lost cluster counts:
   // producers of a second one may have IDs that were given out here since.
@@ -186,6 +189,7 @@ ApplyResult ApplyTo(Metadata& metadata, const CreateTopic& c) {
     metadata.foreign_producers = {metadata.next_producer_id, c.foreign_producers_end};
     metadata.next_producer_id = c.foreign_producers_end;
   }
+
   topic.newer_producers.first = metadata.next_producer_id;
   metadata.topic_names.Set(topic.name, topic.number);
   return Store(metadata, std::move(topic));

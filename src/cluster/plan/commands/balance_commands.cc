@@ -25,18 +25,22 @@ absl::StatusOr<std::optional<int32_t>> FactorAfter(const Metadata& metadata, con
           base::reason::kUnknownPartition,
           {{"partition_count", base::StrCat(topic.partitions.size())}});
     }
-    if (!named.insert(target.partition).second) {
+    const bool is_new = named.insert(target.partition).second;
+    if (!is_new) {
       return absl::InvalidArgumentError(
           base::StrCat("partition ", target.partition.value(), " is named twice"));
     }
     CAIRN_RETURN_IF_ERROR(ValidateReplicas(metadata, target.replicas));
+
     const size_t length = target.replicas.size();
     lengths.insert(length);
     // A partition that waits for more replicas may be rearranged meanwhile.
     changes = changes || (length != factor && length != topic.partitions[index].replicas.size());
   }
+
   if (!changes) return std::optional<int32_t>();
-  if (command.may_change_factor && lengths.size() == 1 && named.size() == topic.partitions.size()) {
+  const bool changes_all_alike = lengths.size() == 1 && named.size() == topic.partitions.size();
+  if (command.may_change_factor && changes_all_alike) {
     return std::optional(static_cast<int32_t>(*lengths.begin()));
   }
   return absl::InvalidArgumentError(

@@ -85,6 +85,7 @@ int32_t StoredFeatureLevel(const Metadata& metadata) {
   const auto note = [&stored](bool is_stored, const Feature& one) {
     if (is_stored) stored = Newer(stored, one);
   };
+
   note(metadata.users.changes != 0, feature::kUsers);
   note(metadata.acls.rules != 0 || !metadata.quotas.empty(), feature::kTenants);
   note(metadata.reassigned_ms != 0 || metadata.settings.balance_paused, feature::kBalancing);
@@ -92,6 +93,7 @@ int32_t StoredFeatureLevel(const Metadata& metadata) {
   note(metadata.skipped_producers.end != 0, feature::kProducerBase);
   note(!metadata.group_settings.empty(), feature::kGroupSettings);
   for (const auto& [group, settings] : metadata.group_settings) note(true, FeatureOf(settings));
+
   for (const auto& [id, node] : metadata.nodes) {
     note(node.demoted, feature::kBalancing);
     note(node.stays_when_drained || node.has_first_copies, feature::kNodeMarks);

@@ -77,9 +77,11 @@ absl::Status CheckRecovery(const Metadata& metadata, const RecoverPartitions& co
   for (const RecoverPartitions::Partition& one : command.partitions) {
     if (one.source == NodeId()) continue;
     const NodeInfo* const source = metadata.FindNode(one.source);
-    if (command.fence != Fence::kLost || one.term <= 0 || source == nullptr ||
-        !source->is_member() || source->fence == Fence::kLost ||
-        Contains(command.nodes, one.source)) {
+    const bool is_accepted_loss = command.fence == Fence::kLost && one.term > 0;
+    const bool source_survives = source != nullptr && source->is_member() &&
+                                 source->fence != Fence::kLost &&
+                                 !Contains(command.nodes, one.source);
+    if (!is_accepted_loss || !source_survives) {
       return absl::InvalidArgumentError(
           base::StrCat("a partition cannot continue from ", metadata.NodeText(one.source)));
     }
@@ -165,6 +167,7 @@ absl::Status Change(Metadata& metadata, const RecoverPartitions& command) {
       node.fence = std::max(node.fence, command.fence);
     }
   };
+
   // A node may have been resumed since the command was planned.
   std::vector<NodeId> gone = command.nodes;
   std::erase_if(gone, [&](NodeId id) { return metadata.nodes.at(id).state == NodeState::kActive; });
@@ -172,6 +175,7 @@ absl::Status Change(Metadata& metadata, const RecoverPartitions& command) {
   for (const RecoverPartitions::Partition& one : command.partitions) {
     PartitionInfo* const partition = editor.Find(one.topic, one.partition);
     if (partition == nullptr) continue;
+
     std::vector<NodeId> staying;
     if (one.source != NodeId()) {
       partition->recorded = {};

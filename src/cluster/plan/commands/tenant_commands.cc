@@ -42,13 +42,16 @@ absl::Status Validate(const SetQuota& command) {
     return absl::InvalidArgumentError(
         "a quota applies to a user, a client id or both; or to topics; or to groups");
   }
+
   for (const EntityMember& member : kEntityMembers) {
     const std::optional<std::string>& name = entity.*member.value;
-    if (name && (name->size() > kMaxQuotaNameBytes || !base::IsPlainLine(*name))) {
+    if (!name) continue;
+    if (name->size() > kMaxQuotaNameBytes || !base::IsPlainLine(*name)) {
       return absl::InvalidArgumentError(base::StrCat(
           member.name, " must be at most ", kMaxQuotaNameBytes, " bytes of printable UTF-8"));
     }
   }
+
   for (const auto& [key, limit] : command.limits) {
     if (const std::string_view needed = EntityNeededBy(key, entity); !needed.empty()) {
       return absl::InvalidArgumentError(base::StrCat(ToString(key), " applies only to ", needed));
@@ -56,8 +59,9 @@ absl::Status Validate(const SetQuota& command) {
     if (!limit) continue;
     const bool whole =
         key != QuotaKey::kRequestPercentage && key != QuotaKey::kControllerMutationRate;
-    if (std::isnan(*limit) || *limit <= 0 || *limit > kMaxQuotaLimit ||
-        (whole && *limit != std::floor(*limit))) {
+    const bool is_in_range = !std::isnan(*limit) && *limit > 0 && *limit <= kMaxQuotaLimit;
+    const bool has_forbidden_fraction = whole && *limit != std::floor(*limit);
+    if (!is_in_range || has_forbidden_fraction) {
       return absl::InvalidArgumentError(base::StrCat(
           ToString(key), " must be a ", whole ? "whole " : "", "number above 0, not ", *limit));
     }

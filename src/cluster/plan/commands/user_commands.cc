@@ -28,13 +28,15 @@ absl::Status Change(security::UserTable& table, const SetUser& command) {
     return absl::ResourceExhaustedError(base::StrCat("the cluster has ", table.users.size(),
                                                      " users; the limit is ", security::kMaxUsers));
   }
+
   security::User user;
   if (command.keeps_others && old != table.users.end()) user.passwords = old->second.passwords;
   for (const auto& [hash, record] : command.passwords) {
     user.passwords[hash] = record;
     user.passwords[hash].set_ms = command.time_ms;
   }
-  user.changed = ++table.changes;
+  ++table.changes;
+  user.changed = table.changes;
   if (table.decoy_key.empty()) table.decoy_key = command.decoy_key;
   table.users.Set(command.name, std::move(user));
   return absl::OkStatus();
@@ -43,9 +45,15 @@ absl::Status Change(security::UserTable& table, const SetUser& command) {
 absl::Status Change(security::UserTable& table, const DeleteUser& command) {
   const auto old = table.users.find(command.name);
   if (old == table.users.end()) return UnknownUser(command.name);
+
   security::User user = old->second;
-  if (command.only && user.passwords.erase(*command.only) == 0) return UnknownUser(command.name);
-  user.changed = ++table.changes;
+  if (command.only) {
+    if (!user.passwords.contains(*command.only)) return UnknownUser(command.name);
+    user.passwords.erase(*command.only);
+  }
+
+  ++table.changes;
+  user.changed = table.changes;
   if (command.only && !user.passwords.empty()) {
     table.users.Set(command.name, std::move(user));
   } else {

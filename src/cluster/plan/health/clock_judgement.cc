@@ -41,6 +41,7 @@ std::string DurationText(int64_t duration_ms) {
 
 ClockJudgement JudgeClock(const ClockEvidence& evidence) {
   if (evidence.others.empty()) return JudgeAlone(evidence);
+
   const size_t clocks = evidence.others.size() + 1;
   const auto count_near = [&](int64_t ahead_ms) {
     return static_cast<size_t>(std::ranges::count_if(evidence.others, [&](const auto& other) {
@@ -48,6 +49,7 @@ ClockJudgement JudgeClock(const ClockEvidence& evidence) {
     }));
   };
   if (2 * (count_near(0) + 1) > clocks) return {.right = true};
+
   std::vector<ComparedClock> sorted = evidence.others;
   std::ranges::sort(sorted, {}, &ComparedClock::ahead_ms);
   const ComparedClock& middle = sorted[sorted.size() / 2];
@@ -56,6 +58,7 @@ ClockJudgement JudgeClock(const ClockEvidence& evidence) {
             .trouble = base::StrCat(kClockTrouble, AheadOrBehind(-middle.ahead_ms),
                                     " the clocks of most other nodes", kHolds)};
   }
+
   const auto& furthest = *std::ranges::max_element(
       sorted, {}, [](const ComparedClock& one) { return std::abs(one.ahead_ms); });
   return {.trouble =

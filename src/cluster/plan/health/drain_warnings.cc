@@ -22,6 +22,7 @@ std::string NameTopics(const std::vector<std::string>& names) {
 std::vector<std::string> DrainWarnings(const Metadata& metadata, NodeId draining) {
   const size_t remaining = metadata.node_count(NodeState::kActive);
   const int32_t usual = metadata.settings.default_replication_factor;
+
   // By their replication factor from now on.
   std::map<int32_t, std::vector<std::string>> blocking;
   std::map<int32_t, std::vector<std::string>> shrinking;
@@ -38,6 +39,7 @@ std::vector<std::string> DrainWarnings(const Metadata& metadata, NodeId draining
       shrinking[factor].push_back(name);
     }
   }
+
   std::vector<std::string> warnings;
   warnings.reserve(blocking.size() + shrinking.size());
   for (const auto& [factor, names] : blocking) {

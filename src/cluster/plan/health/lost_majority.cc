@@ -29,6 +29,7 @@ absl::Status LostMajorityError(const Metadata& metadata, const std::vector<NodeI
     names += base::StrCat(separator, metadata.NodeText(node));
     ids += base::StrCat(ids.empty() ? "" : ",", node.value());
   }
+
   size_t partitions = 0;
   size_t stopped = 0;
   for (const auto& [number, topic] : metadata.topics) {
@@ -39,6 +40,7 @@ absl::Status LostMajorityError(const Metadata& metadata, const std::vector<NodeI
       if (2 * static_cast<size_t>(answering) <= partition.replicas.size()) ++stopped;
     }
   }
+
   const bool one = missing.size() == 1;
   return base::MakeError(
       absl::StatusCode::kUnavailable,

@@ -58,12 +58,14 @@ void NetworkFaults::LookAtPartition(GroupId group, const PartitionInfo& partitio
   const GroupView* const view = observed_.FreshViewOf(group, now_ms_);
   const auto silent = static_cast<size_t>(
       std::ranges::count_if(replicas, [this](NodeId node) { return !observed_.Hears(node); }));
+
   if (silent > 0) {
     const bool leaderless = 2 * (replicas.size() - silent) <= replicas.size();
     const bool movable = std::ranges::any_of(usable, [&](NodeId node) {
       return std::find(replicas.begin(), replicas.end(), node) == replicas.end();
     });
     const bool is_unproven = !leaderless && !AcceptsWrites(group);
+
     for (const NodeId node : replicas) {
       if (observed_.Hears(node)) continue;
       Loss& loss = losses_[node];
@@ -75,11 +77,13 @@ void NetworkFaults::LookAtPartition(GroupId group, const PartitionInfo& partitio
       } else if (movable) {
         ++loss.movable;
       }
-      if (!leaderless && view != nullptr && view->leader != node && node == replicas.front()) {
+      const bool is_led_elsewhere = !leaderless && view != nullptr && view->leader != node;
+      if (is_led_elsewhere && node == replicas.front()) {
         ++loss.led_elsewhere;
       }
     }
   }
+
   if (view == nullptr) return;
   for (const auto& [node, seen] : view->members) {
     if (node == view->leader || seen.reachable || !observed_.Hears(node)) continue;
@@ -111,7 +115,8 @@ void NetworkFaults::AddReports() {
       const NodeInfo* const node = metadata_.FindNode(to);
       const bool known = link.fault >= static_cast<int8_t>(LinkFault::kSilent) &&
                          link.fault <= static_cast<int8_t>(LinkFault::kNoGossip);
-      if (!known || node == nullptr || !node->is_member() || !observed_.Hears(to)) continue;
+      const bool is_member = node != nullptr && node->is_member();
+      if (!known || !is_member || !observed_.Hears(to)) continue;
       const auto fault = static_cast<LinkFault>(link.fault);
       faults_[{from, to}] = {.fault = fault,
                              .address = link.address.empty() ? AddressOf(to, fault) : link.address,
@@ -140,16 +145,19 @@ std::vector<Wait> NetworkFaults::Waits() const {
     for (const auto& [ends, link] : faults_) {
       if (link.fault == fault) left.emplace(ends, link);
     }
+
     while (!left.empty()) {
       std::map<NodeId, std::set<NodeId>> others;
       for (const auto& [ends, link] : left) {
         others[ends.first].insert(ends.second);
         others[ends.second].insert(ends.first);
       }
+
       const auto hub = std::ranges::max_element(
           others, [](const auto& a, const auto& b) { return a.second.size() < b.second.size(); });
       std::set<NodeId> hubs = {hub->first};
       if (hub->second.size() == 1) hubs.insert(*hub->second.begin());
+
       Faults reported;
       for (const auto& [ends, link] : left) {
         if (ends.first == hub->first || ends.second == hub->first) reported.emplace(ends, link);
@@ -177,6 +185,7 @@ Wait NetworkFaults::Describe(const std::set<NodeId>& hubs, const Faults& faults)
     const auto partitions = behind_.find(ends);
     if (partitions != behind_.end()) behind += partitions->second;
   }
+
   std::vector<std::string> names;
   for (const NodeId node : others.empty() ? hubs : others)
     names.push_back(metadata_.NodeText(node));
@@ -195,6 +204,7 @@ Wait NetworkFaults::Describe(const std::set<NodeId>& hubs, const Faults& faults)
                                              : "cannot exchange gossip with ") +
            Listed(names);
   }
+
   wait.why = what;
   if (!addresses.empty()) {
     wait.why += " at " + Listed({addresses.begin(), addresses.end()});

@@ -15,7 +15,8 @@ namespace {
 class Count {
  public:
   void Add(const std::string& name) {
-    if (groups_++ == 0) first_ = name;
+    if (groups_ == 0) first_ = name;
+    ++groups_;
   }
   void Tell(std::string_view what, std::vector<std::string>& to) const {
     if (groups_ == 0) return;
@@ -55,6 +56,7 @@ StopCheck CheckStop(const std::vector<VotingGroup>& groups, NodeId node,
     const bool votes =
         std::ranges::any_of(group.voters, [&](const Voter& voter) { return voter.node == node; });
     if (!votes) continue;
+
     const size_t majority = group.voters.size() / 2 + 1;
     size_t others = 0;
     std::vector<NodeId> about_to_stop;
@@ -63,6 +65,7 @@ StopCheck CheckStop(const std::vector<VotingGroup>& groups, NodeId node,
       ++others;
       if (std::ranges::count(stopping, voter.node) > 0) about_to_stop.push_back(voter.node);
     }
+
     if (group.voters.size() - 1 < majority) {
       lost.Add(group.name);
     } else if (others < majority) {
@@ -71,6 +74,7 @@ StopCheck CheckStop(const std::vector<VotingGroup>& groups, NodeId node,
       leased[about_to_stop.front()].Add(group.name);
     }
   }
+
   StopCheck check;
   leaderless.Tell("no leader has reported, and stopping a node will not help", check.reasons);
   too_few.Tell("too few of the other replicas are in sync, so writes would stop", check.reasons);

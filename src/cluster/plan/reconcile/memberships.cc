@@ -31,6 +31,7 @@ Memberships MembershipsOf(const Metadata& metadata, const Observed& observed, No
   const int64_t heard_ms =
       unwanted == observed.unwanted_since_ms.end() ? 0 : unwanted->second + kLeaderLearnsMs;
   const bool records_voters = Has(metadata, feature::kOnlineRecovery);
+
   Memberships memberships;
   const auto check = [&](GroupId group) {
     const auto found = observed.groups.find(group);
@@ -39,13 +40,19 @@ Memberships MembershipsOf(const Metadata& metadata, const Observed& observed, No
                                                   : view.configuration.Contains(node);
     const bool sure = view.leader != NodeId() && view.may_change && view.reported_ms >= heard_ms;
     if (!member && sure) return;
+
     const PartitionInfo* const partition = metadata.FindPartition(group);
     const bool is_unrelated = !member && records_voters && partition != nullptr &&
                               IsProvenNoVoter(metadata, *partition, view, node);
     if (is_unrelated) return;
     if (memberships.none()) memberships.first = group;
-    ++(member ? memberships.members : memberships.unsure);
+    if (member) {
+      ++memberships.members;
+    } else {
+      ++memberships.unsure;
+    }
   };
+
   check(kControllerGroup);
   for (const auto& [number, topic] : metadata.topics) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) check(topic.group(i));

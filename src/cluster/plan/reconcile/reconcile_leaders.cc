@@ -18,6 +18,7 @@ void RelieveLeaders(ReconcileRound& round, const std::set<NodeId>& may_lead) {
     return round.usable.contains(node) && !may_lead.contains(node);
   };
   if (may_lead.size() == round.usable.size()) return;
+
   std::vector<LedPartition> partitions = LedPartitionsOf(round.metadata);
   std::map<NodeId, int64_t> leads;
   for (const LedPartition& partition : partitions) ++leads[partition.replicas.front()];
@@ -27,13 +28,16 @@ void RelieveLeaders(ReconcileRound& round, const std::set<NodeId>& may_lead) {
     std::vector<NodeId>& replicas = partition.replicas;
     const GroupView* const view = round.ViewOf(group);
     if (view == nullptr || round.changed.contains(group)) continue;
+
     // An election may choose any replica while the preferred leader is away.
     const bool stands_in = is_unfit(view->leader) && !round.IsReachable(replicas.front());
     if (!is_unfit(replicas.front()) && !stands_in) continue;
+
     std::optional<NodeId> best;
     for (const NodeId node : replicas) {
       if (!may_lead.contains(node) || !view->configuration.IsVoter(node)) continue;
-      if (view->KeepsUp(node) && (!best || leads[node] < leads[*best])) best = node;
+      const bool leads_fewer = !best || leads[node] < leads[*best];
+      if (view->KeepsUp(node) && leads_fewer) best = node;
     }
     // A node with a full disk has already handed over, and each handover interrupts writes.
     if (may_lead.contains(view->leader) && Contains(replicas, view->leader)) best = view->leader;
@@ -48,7 +52,8 @@ void RelieveLeaders(ReconcileRound& round, const std::set<NodeId>& may_lead) {
     std::stable_partition(replicas.begin(), replicas.end(), std::not_fn(is_unfit));
     MakeFirst(replicas, *best);
     round.Set(group, std::move(replicas));
-    if (++relieved == kMaxMoves) return;
+    ++relieved;
+    if (relieved == kMaxMoves) return;
   }
 }
 
@@ -75,7 +80,8 @@ void KeepLeadersInRacks(ReconcileRound& round, const std::set<NodeId>& may_lead)
       std::vector<NodeId> replicas = partition.replicas;
       MakeFirst(replicas, *successor);
       round.Set(group, std::move(replicas));
-      if (++moved == kMaxMoves) return;
+      ++moved;
+      if (moved == kMaxMoves) return;
     }
   }
 }

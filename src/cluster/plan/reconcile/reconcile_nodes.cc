@@ -54,6 +54,7 @@ class NodeReconciler {
 
   void CheckNode(const NodeInfo& node) {
     if (!node.is_member()) return;
+
     const std::string text = metadata_.NodeText(node.id);
     if (const auto seen = observed_.nodes.find(node.id); seen != observed_.nodes.end()) {
       for (const absl::string_view cause :
@@ -66,6 +67,7 @@ class NodeReconciler {
         !frozen.empty() && round_.IsReachable(node.id)) {
       round_.waits.Note(text, std::move(frozen));
     }
+
     const bool lost = observed_.lost.contains(node.id) || node.fence != Fence::kNone;
     switch (node.state) {
       case NodeState::kActive:

@@ -66,6 +66,7 @@ void RecoverQuorums(ReconcileRound& round) {
   FenceLostNodes(round);
   if (!Has(round.metadata, feature::kOnlineRecovery)) return;
   RetireCompletedRecoveries(round);
+
   RecoverPartitions command{.nodes = AbandonedNodes(round)};
   if (command.nodes.empty()) return;
   for (const auto& [number, topic] : round.metadata.topics) {
@@ -73,12 +74,13 @@ void RecoverQuorums(ReconcileRound& round) {
       const GroupId group = topic.group(i);
       const auto recovery = FindLosslessRecovery(topic.partitions[i], command.nodes);
       if (!recovery || recovery->voters == topic.partitions[i].recovery.voters) continue;
+
       const GroupView* const view = round.ViewOf(group);
       const bool is_led = view != nullptr && round.now_ms - view->reported_ms < kLeaderlessMs;
-      if (is_led || !AreSurvivorsIntact(round, group, *recovery, command.nodes) ||
-          command.partitions.size() == kMaxPartitionsPerRecovery) {
-        continue;
-      }
+      const bool is_command_full = command.partitions.size() == kMaxPartitionsPerRecovery;
+      if (is_led || is_command_full) continue;
+      if (!AreSurvivorsIntact(round, group, *recovery, command.nodes)) continue;
+
       command.partitions.push_back({.topic = number, .partition = PartitionOf(group)});
       round.changed.insert(group);
       round.plan.moves.push_back(

@@ -175,11 +175,13 @@ class ReplicaReconciler {
           base::StrCat("no leader has reported", NameSilent(partition), HowToRecover(partition),
                        TooManyDamaged(group, partition.replicas.size())));
     }
+
     GroupTarget target = TargetOf(partition);
     target.stopping = stopping_;
     const StepPlan next = NextStep(*view, target, metadata_.node_namer());
     const bool settled = IsSettled(view->configuration, target);
     if (settled || !NoteTroubledLeader(group, *view, next)) NoteNext(group, next, settled);
+
     if (!settled) {
       if (IsUnderWay(partition, *view, next)) {
         ++result_.moving;
@@ -196,11 +198,14 @@ class ReplicaReconciler {
       if (!round_.changed.contains(group)) ChooseAgain(group, partition, *view, next.blocker);
       return;
     }
+
     result_.settled.insert(group);
-    if (partition.replicas.size() % 2 == 0 && Has(metadata_, feature::kOnlineRecovery) &&
-        partition.recorded.voters != VotersOf(view->configuration)) {
+    const bool needs_record =
+        partition.replicas.size() % 2 == 0 && Has(metadata_, feature::kOnlineRecovery);
+    if (needs_record && partition.recorded.voters != VotersOf(view->configuration)) {
       round_.waits.NoteGroup(group, "its leader has not recorded its voters yet");
     }
+
     // The dead first: while they vote, the group survives less.
     auto leaving =
         std::find_if(partition.replicas.begin(), partition.replicas.end(),
@@ -209,6 +214,7 @@ class ReplicaReconciler {
       leaving = std::find_if(partition.replicas.begin(), partition.replicas.end(),
                              [&](NodeId node) { return round_.MustGo(node); });
     }
+
     const auto size = static_cast<int32_t>(partition.replicas.size());
     const int32_t factor = metadata_.ReplicationFactor(topic);
     if (leaving != partition.replicas.end()) {
@@ -290,6 +296,7 @@ class ReplicaReconciler {
       ++result_.deferred;
       return;
     }
+
     std::optional<std::vector<NodeId>> replicas;
     if (change.need == Need::kShrink) {
       replicas = Shrunk(topic, partition, *round_.ViewOf(change.group));
@@ -299,6 +306,7 @@ class ReplicaReconciler {
       replicas = Replaced(topic, change.group, partition, change.node);
     }
     if (!replicas.has_value()) return;
+
     if (!AdmitCopies(change.group, partition, *replicas)) {
       ++result_.deferred;
       return;
@@ -367,7 +375,8 @@ class ReplicaReconciler {
     const Topic& topic = metadata_.topics.at(TopicOf(group));
     for (const NodeId node : partition.replicas) {
       const bool votes = view.configuration.IsVoter(node);
-      if (!round_.MustGo(node) || (votes && round_.IsAlive(node))) continue;
+      const bool is_live_voter = votes && round_.IsAlive(node);
+      if (!round_.MustGo(node) || is_live_voter) continue;
       auto replicas = votes ? Kept(partition, node, view) : std::nullopt;
       if (!replicas.has_value()) replicas = Replaced(topic, group, partition, node);
       if (replicas.has_value()) round_.Move(group, *std::move(replicas), MoveReason::kRepair);

@@ -25,12 +25,12 @@ Term FindReusedTerm(const std::vector<TermBeginning>& own, const std::vector<Ter
                     Index index) {
   for (const TermBeginning& one : own) {
     const auto other = std::ranges::find(others, one.term, &TermBeginning::term);
-    if (other == others.end() || !other->is_exact || !one.is_exact || other->first > index)
-      continue;
+    const bool are_exact = other != others.end() && other->is_exact && one.is_exact;
+    if (!are_exact || other->first > index) continue;
+
     const bool are_stamped = one.timestamp_ms != 0 && other->timestamp_ms != 0;
-    if (one.first != other->first || (are_stamped && one.timestamp_ms != other->timestamp_ms)) {
-      return one.term;
-    }
+    const bool stamps_differ = are_stamped && one.timestamp_ms != other->timestamp_ms;
+    if (one.first != other->first || stamps_differ) return one.term;
   }
   return {};
 }
@@ -75,9 +75,11 @@ std::vector<TermBeginning> DecodeTerms(std::string_view bytes) {
   uint64_t first = 0;
   uint8_t is_exact = 0;
   int64_t timestamp_ms = 0;
-  while (terms.size() < kMaxListedTerms && base::TakeLittleEndian(bytes, term) &&
-         base::TakeLittleEndian(bytes, first) && base::TakeLittleEndian(bytes, is_exact) &&
-         base::TakeLittleEndian(bytes, timestamp_ms)) {
+  while (terms.size() < kMaxListedTerms) {
+    const bool is_complete =
+        base::TakeLittleEndian(bytes, term) && base::TakeLittleEndian(bytes, first) &&
+        base::TakeLittleEndian(bytes, is_exact) && base::TakeLittleEndian(bytes, timestamp_ms);
+    if (!is_complete) break;
     terms.push_back({Term(term), Index(first), is_exact != 0, timestamp_ms});
   }
   return terms;

@@ -42,8 +42,8 @@ std::optional<NodeId> FindNewerStandby(const EndsByNode& replicas, const LossDec
     const bool is_standby = !end->voters.empty() && !Contains(end->voters, node);
     const bool is_newer =
         may_have_led ? end->end_offset >= voter.end_offset : end->last > voter.last;
-    if (is_standby && is_newer && (!newest || end->last > replicas.at(*newest)->last))
-      newest = node;
+    const bool is_newest = !newest || end->last > replicas.at(*newest)->last;
+    if (is_standby && is_newer && is_newest) newest = node;
   }
   return newest;
 }
@@ -226,7 +226,11 @@ class LossPlanner {
     decision.end.term = HighestTerm(replicas);
     for (const NodeId node : silent) {
       const bool is_lost = group != kControllerGroup && IsGivenUp(node);
-      (is_lost ? decision.lost : decision.awaited).push_back(node);
+      if (is_lost) {
+        decision.lost.push_back(node);
+      } else {
+        decision.awaited.push_back(node);
+      }
     }
     if (!decision.awaited.empty()) decision.lost.clear();
     decision.continues_alone = !decision.lost.empty() || is_only_rollback;
@@ -246,11 +250,13 @@ std::vector<LossDecision> PlanLoss(const Metadata& metadata,
                                    const std::set<NodeId>& without, NodeId kept) {
   const std::map<GroupId, EndsByNode> groups = EndsByGroup(ends);
   const LossPlanner planner(metadata, ends, without);
+
   std::vector<LossDecision> decisions;
   for (const auto& [group, replicas] : groups) {
     if (auto decision = planner.DecideOrKeep(group, replicas, kept))
       decisions.push_back(*std::move(decision));
   }
+
   for (const auto& [number, topic] : metadata.topics) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const auto given_up = [&](NodeId node) { return planner.IsGivenUp(node); };
@@ -289,10 +295,9 @@ void KeepTopic(const Metadata& metadata, TopicNumber topic, std::vector<LossDeci
 std::optional<RecoverPartitions> RecoveryOf(const std::vector<LossDecision>& decisions) {
   RecoverPartitions command{.nodes = {}, .fence = Fence::kLost};
   for (const LossDecision& decision : decisions) {
-    if (!decision.continues_alone || !decision.continues() ||
-        decision.end.group == kControllerGroup ||
-        command.partitions.size() == kMaxPartitionsPerRecovery)
-      continue;
+    const bool needs_recovery =
+        decision.continues_alone && decision.continues() && decision.end.group != kControllerGroup;
+    if (!needs_recovery || command.partitions.size() == kMaxPartitionsPerRecovery) continue;
     for (const NodeId node : decision.lost) {
       if (!Contains(command.nodes, node)) command.nodes.push_back(node);
     }

@@ -39,15 +39,17 @@ std::optional<VoterNoteDue> FindVoterNoteDue(const PartitionInfo& partition,
                           .index = static_cast<int64_t>(leader.commit_index.value()),
                           .since = leader.is_index_of_entry ? configuration_index : 0};
   const bool is_recorded = record.voters == leader.voters;
-  if (step && step->to.IsVoter(step->node) != Contains(leader.voters, step->node)) {
+
+  const bool changes_voter =
+      step && step->to.IsVoter(step->node) != Contains(leader.voters, step->node);
+  if (changes_voter) {
     // The same voters may have been recorded long ago, for a configuration that has ended since.
-    if (is_recorded && record.index >= configuration_index &&
-        Contains(record.changing, step->node)) {
-      return std::nullopt;
-    }
+    const bool is_current = is_recorded && record.index >= configuration_index;
+    if (is_current && Contains(record.changing, step->node)) return std::nullopt;
     note.changing = step->node;
     return VoterNoteDue{.note = std::move(note), .holds_step = true};
   }
+
   const bool due = is_recorded ? !record.changing.empty() && note.since > record.index
                                : !record.voters.empty() || partition.recovery.source != NodeId() ||
                                      leader.voters.size() % 2 == 0;

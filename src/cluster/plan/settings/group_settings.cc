@@ -93,11 +93,11 @@ absl::StatusOr<std::string> NormalGroupValue(const GroupSetting& setting, const 
       if (text.size() <= kMaxGroupValueBytes) return text;
       return absl::InvalidArgumentError("shorter");
     case GroupSetting::Type::kTopic:
-      if (text.empty() || (broker::ValidateTopicName(text).ok() && !text.starts_with("__"))) {
-        return text;
-      }
+      if (text.empty()) return text;
+      if (broker::ValidateTopicName(text).ok() && !text.starts_with("__")) return text;
       return absl::InvalidArgumentError("a topic name that does not begin with __");
   }
+
   int32_t value = 0;
   if (absl::SimpleAtoi(text, &value) && value >= setting.low && value <= setting.high) {
     return base::StrCat(value);
@@ -133,10 +133,10 @@ constinit const std::span<const GroupSetting> kGroupSettings = kGroupSettingRows
 
 std::optional<int64_t> ResetDurationMs(std::string_view text) {
   std::string lower = absl::AsciiStrToLower(std::string(text));
-  if (lower.size() > kMaxOffsetResetBytes || !lower.starts_with(base::StrCat(kByDuration, "p")) ||
-      lower.ends_with('p') || lower.ends_with('t')) {
-    return std::nullopt;
-  }
+  const bool has_prefix = lower.starts_with(base::StrCat(kByDuration, "p"));
+  const bool lacks_value = lower.ends_with('p') || lower.ends_with('t');
+  if (lower.size() > kMaxOffsetResetBytes || !has_prefix || lacks_value) return std::nullopt;
+
   std::string_view rest = std::string_view(lower).substr(kByDuration.size() + 1);
   double total_ms = 0;
   const auto take = [&](char unit, double unit_ms) {
@@ -148,6 +148,7 @@ std::optional<int64_t> ResetDurationMs(std::string_view text) {
       rest.remove_prefix(end + 1);
     }
   };
+
   take('d', 86'400'000);
   if (rest.starts_with('t')) {
     rest.remove_prefix(1);
@@ -241,12 +242,14 @@ absl::Status Change(GroupSettingsTable& table, const ConfigureGroup& command) {
     return absl::InvalidArgumentError(base::StrCat(
         "the id of a group with settings must have 1 to ", kMaxConfiguredGroupBytes, " bytes"));
   }
+
   const bool exists = table.contains(command.group);
   GroupSettings settings = exists ? table.at(command.group) : GroupSettings();
   for (const auto& [name, text] : command.settings) {
     settings.erase(name);
     if (text) CAIRN_RETURN_IF_ERROR(SetGroupValue(name, *text, settings));
   }
+
   for (const auto& [heartbeat, session] :
        {std::pair(kConsumerHeartbeatInterval, kConsumerSessionTimeout),
         std::pair(kShareHeartbeatInterval, kShareSessionTimeout)}) {
@@ -257,6 +260,7 @@ absl::Status Change(GroupSettingsTable& table, const ConfigureGroup& command) {
   if (std::ranges::count(DeclaredTopics(settings), TextOf(settings, kDeadLetterTopic)) > 0) {
     return absl::InvalidArgumentError("a queue cannot read its own dead-letter topic");
   }
+
   if (VisibleSettings(settings).empty()) settings.clear();
   if (settings.empty()) {
     table.erase(command.group);
