@@ -14,15 +14,15 @@ cairn_layer(apps EXCEPTIONS
   COLD admin/balance_text.cc certificate_files.cc cluster_json.cc cluster_view.cc command.cc help/command_page.cc commands/acl.cc
        commands/archive.cc commands/archive_admin.cc commands/archive_verify.cc commands/backup.cc commands/bench.cc
        commands/certs.cc commands/cluster.cc commands/consume.cc commands/debug.cc commands/docs.cc commands/gossip.cc
-       commands/group.cc commands/help.cc commands/log.cc commands/produce.cc commands/profile.cc
+       commands/group.cc commands/group_reset.cc commands/help.cc commands/log.cc commands/produce.cc commands/profile.cc
        commands/accept_loss.cc commands/stop_node.cc admin/node_names.cc commands/recover.cc commands/restore.cc commands/server.cc
        commands/sim.cc commands/top.cc commands/topic.cc commands/transaction.cc commands/user.cc commands/version.cc completion.cc access/kafka_acls.cc
        output/interactive.cc man_page.cc access/new_password.cc flags/number_flag.cc storage/opened_store.cc help/option_text.cc access/policy_check.cc flags/profiles.cc program.cc
-       commands/mirror.cc mirror/metrics_server.cc mirror/mirror_output.cc mirror/source_flags.cc
+       commands/mirror.cc mirror/mirror_checks.cc mirror/mirror_copy.cc mirror/metrics_server.cc mirror/mirror_output.cc mirror/source_flags.cc
        access/acl_rules.cc commands/acl_rule_commands.cc commands/quota.cc commands/client.cc admin/client_list.cc
        commands/queue.cc queues/queue_admin.cc flags/token_source.cc
        flags/separator_flag.cc tar_writer.cc terminal.cc top_screen.cc usage.cc admin/why_text.cc
-       backup/backup_state.cc backup/restore_target.cc state/apply_plan.cc state/cairn_state.cc
+       backup/backup_state.cc backup/topic_list_update.cc backup/restore_target.cc state/apply_plan.cc state/cairn_state.cc
        commands/state.cc state/kafka_state.cc state/source_state.cc mirror/mirror_access.cc
        commands/schema.cc schema/registry_client.cc schema/schema_import.cc schema/record_encoder.cc schema/topic_review.cc
        output/command_result.cc mirror/mirror_schemas.cc mirror/source_schemas.cc

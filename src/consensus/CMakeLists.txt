@@ -2,7 +2,8 @@ cairn_layer(consensus JOINS kafka
   SOURCES libraft/engine_configuration.cc libraft/libraft_conflict.cc libraft/libraft_core.cc libraft/libraft_receive.cc libraft/libraft_send.cc
           libraft/libraft_start.cc libraft/libraft_step.cc libraft/read_probes.cc libraft/term_table.cc
           peer/archive_link.cc peer/copy_budget.cc
-          peer/copy_watch.cc peer/frame_channel.cc peer/node_heartbeats.cc peer/peer_codec.cc peer/peer_frame.cc peer/peer_incoming.cc peer/peer_outbox.cc
+          peer/copy_watch.cc peer/frame_channel.cc peer/node_heartbeats.cc peer/peer_codec.cc peer/peer_codec_calls.cc peer/peer_codec_handshake.cc
+          peer/peer_frame.cc peer/peer_incoming.cc peer/peer_outbox.cc
           peer/peer_lane.cc peer/peer_outgoing.cc peer/peer_transport.cc peer/peer_transport_parts.cc
           raft/check_message.cc raft/configuration.cc raft/core_state.cc raft/disk_history.cc raft/election_reasons.cc
           raft/forced_configuration.cc raft/group_commit.cc raft/housekeeper.cc raft/raft_replica.cc raft/raft_replica_backlog.cc

@@ -4,6 +4,7 @@
 #include "absl/status/status.h"
 #include "base/types.h"
 #include "cluster/replicas/clean_report.h"
+#include "cluster/replicas/compaction_limits.h"
 #include "log/log.h"
 #include "log/log_cleaning.h"
 
@@ -28,5 +29,11 @@ class CompactionSteps {
     return row;
   }
 };
+
+// The steps that `limits` name, or else the standard ones.
+inline const CompactionSteps& StepsOf(const CompactionLimits& limits) {
+  static const CompactionSteps kStandard;
+  return limits.steps != nullptr ? *limits.steps : kStandard;
+}
 
 }  // namespace cairn::cluster
