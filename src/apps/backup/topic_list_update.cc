@@ -17,7 +17,7 @@
 namespace cairn::apps {
 namespace {
 
-// How often the list of topics is written anew because another backup has written one.
+// How often the list of topics is written again because another backup has written one.
 constexpr int kMaxListTries = 5;
 
 absl::StatusOr<archive::ArchivedTopic> ToArchived(const TopicInfo& topic) {

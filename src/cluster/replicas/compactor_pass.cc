@@ -262,7 +262,7 @@ void Compactor::OnPassDone(GroupId group, const log::Log* log, const absl::Statu
                            CompactionState state) {
   has_pass_ = false;
   const auto place = places_.find(group);
-  // The replica may have been opened again, or made anew.
+  // The replica may have been opened again, or re-created.
   if (place == places_.end() || !place->second.state || place->second.log.lock().get() != log) {
     return;
   }
