@@ -1,7 +1,7 @@
 # The formats are a layer of their own, because they need no node.
 cairn_layer(schema_formats JOINS backup
   COLD formats/avro.cc formats/avro_compatibility.cc formats/json_branch.cc formats/json_compatibility.cc formats/json_schema.cc
-       formats/parsed_schema.cc formats/protobuf.cc formats/protobuf_compatibility.cc
+       formats/parsed_schema.cc formats/protobuf.cc formats/protobuf_compatibility.cc formats/protobuf_printer.cc
        formats/avro_encoding.cc formats/avro_identity.cc formats/json_literals.cc formats/json_validator.cc formats/json_values.cc formats/protobuf_encoding.cc
   DEPENDS cairn::decoding cairn::http PkgConfig::cairn_re2)
 cairn_layer(schemas JOINS backup

@@ -345,6 +345,20 @@ TEST(SchemaFormatsTest, ADescriptorKeepsTheIndexesOfMessagesAfterAMap) {
   EXPECT_EQ(decoder.Decode("\x08\x07", {0, 2}).json, R"({"b":7})");
 }
 
+// The parsers of Go and of protoc 22 and later reject `option map_entry`.
+TEST(SchemaFormatsTest, MapsArePrintedAsMapsAmongTheirNestedMessages) {
+  const auto source =
+      Read(kProto, Message("message A {} map<string, A> x = 3; message B { map<int32, A> y = 1; "
+                           "message C {} } message D {} map<bool, B> z = 1; bool b = 2; "
+                           "map<int64, D> w = 4; message E {}"))
+          .value();
+  const auto stored = Read(kProto, source->Serialized().value()).value();
+  for (const std::string& text : {stored->text, source->NormalizedText()}) {
+    EXPECT_THAT(text, testing::Not(HasSubstr("map_entry")));
+    EXPECT_EQ(Read(kProto, text).value()->RecordNames(), source->RecordNames()) << text;
+  }
+}
+
 TEST(SchemaFormatsTest, FaultsHaveTheirPositions) {
   EXPECT_THAT(Fault(kAvro, "/* a\r\nb */\r{'ä': int}"), HasSubstr("line 3, column 7"));
   EXPECT_THAT(Fault(kAvro, AvroRecord("{'name':'a','type':['null','strng']}")),

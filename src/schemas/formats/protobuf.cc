@@ -8,10 +8,10 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
-#include "absl/strings/str_replace.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "decoding/newer_protos.h"
+#include "schemas/formats/protobuf_printer.h"
 
 namespace cairn::schemas {
 namespace {
@@ -50,21 +50,11 @@ absl::Status CheckPrintable(const pb::FileDescriptor& file) {
   return status;
 }
 
-// Records select a nested message by its index, which counts the entry types of maps. The library
-// prints map fields after all nested messages. So an entry type before another message is marked
-// with map_entry = false, which makes the library print it in its place.
-void MarkLeadingMapEntries(pb::DescriptorProto& message) {
-  bool precedes_message = false;
-  for (int i = message.nested_type_size() - 1; i >= 0; --i) {
-    pb::DescriptorProto& nested = *message.mutable_nested_type(i);
-    if (!nested.options().map_entry()) {
-      precedes_message = true;
-      MarkLeadingMapEntries(nested);
-    } else if (precedes_message) {
-      nested.mutable_options()->set_map_entry(false);
-    }
-  }
+// The library would print `option map_entry = false`, which other parsers reject.
+void ClearFalseMapEntries(pb::DescriptorProto& message) {
+  if (message.options().map_entry()) return;
   if (message.has_options()) message.mutable_options()->clear_map_entry();
+  for (pb::DescriptorProto& nested : *message.mutable_nested_type()) ClearFalseMapEntries(nested);
 }
 
 // Removes what the printers of different clients change.
@@ -134,15 +124,10 @@ class ParsedProtobuf final : public ParsedSchema {
   absl::StatusOr<std::unique_ptr<ParsedProtobuf>> Reprint() const {
     const pb::LogSilencer silence;
     pb::FileDescriptorProto file = Copy();
-    for (pb::DescriptorProto& message : *file.mutable_message_type()) {
-      MarkLeadingMapEntries(message);
-    }
+    for (pb::DescriptorProto& message : *file.mutable_message_type()) ClearFalseMapEntries(message);
     CAIRN_ASSIGN_OR_RETURN(const auto marked,
                            Link(absl::Base64Escape(file.SerializeAsString()), references_));
-    return Link(
-        absl::StrReplaceAll(decoding::WithoutFieldMarks(marked->file_->DebugString()),
-                            {{"option map_entry = false;\n", "option map_entry = true;\n"}}),
-        references_);
+    return Link(decoding::WithoutFieldMarks(PrintProtoFile(*marked->file_)), references_);
   }
 
   std::string NormalizedText() const override {
