@@ -1,7 +1,9 @@
 #include "restore/restore_schemas.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
+#include <set>
 
 #include "archive/object_check.h"
 #include "archive/object_names.h"
@@ -17,9 +19,29 @@
 namespace cairn::restore {
 namespace {
 
-// Ignores the permanent deletions from `undelete_since_ms` on.
+// The registry that the stored records of _schemas describe.
+struct StoredRegistry {
+  explicit StoredRegistry(int64_t since_ms) : undelete_since_ms(since_ms) {}
+
+  void Apply(uint64_t offset, int64_t time_ms, const log::RecordView& record) {
+    const std::string_view key = record.key.value_or("");
+    current.Apply(offset, key, record.value);
+    if (undelete_since_ms == INT64_MAX) return;
+
+    if (!record.value && time_ms >= undelete_since_ms) undeleted_keys.emplace(key);
+    if (!undeleted_keys.contains(key)) undeleted.Apply(offset, key, record.value);
+  }
+
+  const int64_t undelete_since_ms;
+  schemas::SchemaTable current;
+  // It keeps the versions that were deleted permanently since then, even if a subject has used
+  // their numbers again.
+  schemas::SchemaTable undeleted;
+  std::set<std::string, std::less<>> undeleted_keys;
+};
+
 absl::Status ApplyArchivedBatch(const log::EntryHeader& header, std::string_view body,
-                                int64_t undelete_since_ms, schemas::SchemaTable& table) {
+                                StoredRegistry& registry) {
   if (header.kind != log::EntryKind::kBatch || header.is_marker() || header.hidden() ||
       header.records_left() == 0)
     return absl::OkStatus();
@@ -29,9 +51,8 @@ absl::Status ApplyArchivedBatch(const log::EntryHeader& header, std::string_view
   for (log::RecordView record;;) {
     CAIRN_ASSIGN_OR_RETURN(const bool found, reader.Next(record));
     if (!found) return absl::OkStatus();
-    if (!record.value && header.max_timestamp_ms >= undelete_since_ms) continue;
-    table.Apply(header.base_offset.value() + reader.offset_delta(), record.key.value_or(""),
-                record.value);
+    registry.Apply(header.base_offset.value() + reader.offset_delta(), header.max_timestamp_ms,
+                   record);
   }
 }
 
@@ -109,8 +130,7 @@ class SchemaRestore {
   }
 
   // With --at, too, it reads all records: a later ID must stay reserved.
-  absl::StatusOr<schemas::Bundle> ReadTopic(const archive::ArchivedTopic& topic,
-                                            int64_t undelete_since_ms) {
+  absl::Status ReadTopic(const archive::ArchivedTopic& topic, StoredRegistry& registry) {
     CAIRN_ASSIGN_OR_RETURN(
         const backup::ChainPlan chain,
         backup::PlanChain(store_,
@@ -118,7 +138,6 @@ class SchemaRestore {
                           std::nullopt));
     if (chain.may_lack_keys || chain.objects.empty())
       work_.warnings.emplace_back("the stored copy of _schemas may be incomplete");
-    schemas::SchemaTable table;
     for (size_t i = 0; i < chain.objects.size(); ++i) {
       CAIRN_ASSIGN_OR_RETURN(const std::string content,
                              env::GetObject(store_, chain.objects[i].name));
@@ -128,15 +147,15 @@ class SchemaRestore {
       const auto tail =
           archive::CheckObject(content, [&](const log::EntryHeader& header, std::string_view body) {
             if (header.end_offset().value() > from)
-              status.Update(ApplyArchivedBatch(header, body, undelete_since_ms, table));
+              status.Update(ApplyArchivedBatch(header, body, registry));
           });
       status.Update(tail.status());
       if (!status.ok())
         return absl::DataLossError(base::StrCat(chain.objects[i].name, ": ", status.message()));
     }
-    if (const std::string problem = table.Problem(); !problem.empty())
+    if (const std::string problem = registry.current.Problem(); !problem.empty())
       work_.warnings.push_back(problem);
-    return BundleOf(table);
+    return absl::OkStatus();
   }
 
   // A deleted topic's records need the schemas that were deleted with it. Returns the earliest of
@@ -158,14 +177,28 @@ class SchemaRestore {
     // An archive has all topics, so its cluster had no schemas.
     if (topic == nullptr && kind == StoreKind::kBackup) Warn(ids, "the backup does not have them");
     if (topic == nullptr) return absl::OkStatus();
-    const auto bundle = ReadTopic(*topic, LastWriteOfDeletedMs(ids));
-    if (bundle.ok())
-      return Bring(*bundle, ids,
-                   state_ == State::kToMerge ? schemas::SubjectScope::kAll
-                                             : schemas::SubjectScope::kOfTopics);
-    if (!absl::IsDataLoss(bundle.status())) return bundle.status();
-    Refuse(ids, bundle.status());
-    return absl::OkStatus();
+
+    StoredRegistry registry(LastWriteOfDeletedMs(ids));
+    if (const absl::Status read = ReadTopic(*topic, registry); !read.ok()) {
+      if (!absl::IsDataLoss(read)) return read;
+      Refuse(ids, read);
+      return absl::OkStatus();
+    }
+
+    const schemas::Bundle current = BundleOf(registry.current);
+    CAIRN_RETURN_IF_ERROR(Bring(current, ids,
+                                state_ == State::kToMerge ? schemas::SubjectScope::kAll
+                                                          : schemas::SubjectScope::kOfTopics));
+    if (registry.undeleted_keys.empty()) return absl::OkStatus();
+
+    std::set<std::string> deleted_ids;
+    for (const size_t i : IndexesOf(ids)) {
+      const TopicWork& one = work_.topics[i];
+      if (one.was_deleted && !one.refused) deleted_ids.insert(one.archived.id.ToString());
+    }
+    schemas::Bundle undeleted = BundleOf(registry.undeleted);
+    undeleted.last_id = current.last_id;
+    return Bring(undeleted, deleted_ids, schemas::SubjectScope::kOfTopics);
   }
 
   absl::Status Bring(const schemas::Bundle& bundle, const std::set<std::string>& ids,

@@ -149,6 +149,21 @@ class SitesTest(LabCase):
             ask(site.ports[0], "DELETE", "/subjects/orders-value")
             succeed(site.ports[0], "DELETE", "/subjects/orders-value?permanent=true")
 
+    def test_a_restore_brings_back_a_schema_whose_subject_was_created_again(self):
+        site, backup = self.site("reusing"), str(self.lab.directory / "reused-subject")
+        site.run("backup", backup)
+        before = site.run("consume", "orders", "--decode")
+        site.run("topic", "delete", "orders", "--yes")
+        for query in ("", "?permanent=true"):
+            succeed(site.ports[0], "DELETE", "/subjects/orders-value" + query)
+        register(site.ports[0], "orders-value", avro("other"))
+        latest = succeed(site.ports[0], "GET", "/subjects/orders-value/versions/latest")
+        site.run("backup", backup)
+
+        site.run("restore", "--from", backup, "--topic", "orders", "--as", "old-orders")
+        self.assertEqual(site.run("consume", "old-orders", "--decode"), before)
+        self.assertEqual(succeed(site.ports[0], "GET", "/subjects/orders-value/versions/latest"), latest)
+
     def test_the_topic_of_the_schemas_can_be_mirrored_after_another_topic(self):
         source = self.site("named")
         once = ("mirror", "run", "--once", "--from", source.address)
