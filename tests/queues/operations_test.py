@@ -137,6 +137,19 @@ class OperatorTest(QueueTest):
             self.assertEqual(self.node.run("queue", "purge", queue.name), "purged 1 job\n")
         self.assertEqual(self.drain(queue), [])
 
+    def test_a_purge_keeps_the_jobs_of_an_open_transaction(self):
+        queue = self.declare("committing")
+        queue.send(1)
+        producer = queue.producer(transactional_id="committing")
+        producer.init_transactions(LIMIT_S)
+        producer.begin_transaction()
+        producer.produce(queue.name, "2")
+        self.assertEqual(producer.flush(LIMIT_S), 0)
+
+        self.assertEqual(self.node.run("queue", "purge", queue.name), "purged 1 job\n")
+        producer.commit_transaction(LIMIT_S)
+        self.assertEqual(value_of(queue.take(1)[0]), "2")
+
     def test_delivery_times_have_several_forms_and_unreadable_ones_are_reported(self):
         queue, due = self.declare("formats"), time.time() + 3600
         for form in (due * 1000 + 0.25, time.strftime("%FT%TZ", time.gmtime(due)), "tomorrow", "1h"):

@@ -11,7 +11,7 @@
 namespace cairn::apps {
 
 struct TranslatedAcls {
-  // For the model of docs/ops/security.md: "p, SUBJECT, OBJECT, ACTION|ACTION".
+  // For the model of docs/ops/casbin.md: "p, SUBJECT, OBJECT, ACTION|ACTION".
   std::vector<std::string> rows;
   // Rules that the model cannot say, or only together with rights that Kafka did not give, and why.
   // None of them is in `rows`.

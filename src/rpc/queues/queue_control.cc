@@ -186,11 +186,14 @@ void PurgeQueue(const ServiceContext& context, UnaryCall* call,
                                      groups::QueueControlCall::Action::kPurge};
     for (size_t i = 0; i < partitions.size(); ++i) {
       groups::QueuePartition& one = partitions[i];
-      const groups::FoundOffset& log = logs->at(i);
-      one.SetRange(log.range());
+      groups::LogRange range = logs->at(i).range();
+      // An open transaction may commit its jobs after the purge.
+      const int64_t end = std::max(range.last_stable.value_or(range.end), one.next);
+      range.readable_end = std::min(range.readable_end.value_or(range.end), end);
+
+      one.SetRange(range);
       response->set_jobs(response->jobs() + static_cast<uint64_t>(one.lag));
-      if (log.end > 0)
-        control.parts.push_back({{one.topic, one.topic_id, one.partition}, {{0, log.end}}});
+      if (end > 0) control.parts.push_back({{one.topic, one.topic_id, one.partition}, {{0, end}}});
     }
     if (request->dry_run()) return call->End(absl::OkStatus());
     CallWithRetries(context.groups.coordinators(), std::move(control),
