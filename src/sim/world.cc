@@ -25,6 +25,15 @@ bool World::RunUntil(int64_t limit_ms, const std::function<std::string()>& missi
   return true;
 }
 
+bool World::RunWhileAdvancing(int64_t limit_ms, const std::function<std::string()>& missing,
+                              const std::function<int64_t()>& progress, int64_t step_ms) {
+  for (;;) {
+    const int64_t before = progress();
+    if (RunUntil(limit_ms, missing, step_ms)) return true;
+    if (progress() <= before) return false;
+  }
+}
+
 void World::Expect(int64_t limit_ms, std::string_view what,
                    const std::function<std::string()>& missing, int64_t step_ms) {
   if (failed() || RunUntil(limit_ms, missing, step_ms)) return;

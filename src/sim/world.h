@@ -83,7 +83,10 @@ class World {
   // Lets time pass until `missing` returns "", or there is a finding. False when the time is over.
   bool RunUntil(int64_t limit_ms, const std::function<std::string()>& missing,
                 int64_t step_ms = kOftenMs);
-  // The same; when the time is over, that is a finding.
+  // The same, but the time begins again whenever `progress` has risen during it.
+  bool RunWhileAdvancing(int64_t limit_ms, const std::function<std::string()>& missing,
+                         const std::function<int64_t()>& progress, int64_t step_ms = kOftenMs);
+  // As RunUntil; when the time is over, that is a finding.
   void Expect(int64_t limit_ms, std::string_view what, const std::function<std::string()>& missing,
               int64_t step_ms = kOftenMs);
 

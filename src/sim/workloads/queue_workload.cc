@@ -123,13 +123,12 @@ class QueueWorkload final : public FeatureWorkload {
 
     // A node with 4 KiB for responses delivers one batch at a time, so the time that the queue
     // needs grows with its backlog. It gets more time for as long as it advances.
-    bool is_drained = false;
-    for (bool has_advanced = HasStarvedNode(); has_advanced && !is_drained;) {
-      const size_t owed = team_->owed.size();
-      const int64_t finished = finished_offsets_;
-      is_drained = world_.RunUntil(kQueueDrainMs, find_missing, kQueueLookMs);
-      has_advanced = team_->owed.size() < owed || finished_offsets_ > finished;
-    }
+    const auto progress = [this] {
+      return finished_offsets_ - static_cast<int64_t>(team_->owed.size());
+    };
+    const bool is_drained =
+        HasStarvedNode() &&
+        world_.RunWhileAdvancing(kQueueDrainMs, find_missing, progress, kQueueLookMs);
     if (!is_drained) {
       world_.Expect(kQueueDrainMs, "the queue has not drained", find_missing, kQueueLookMs);
     }
