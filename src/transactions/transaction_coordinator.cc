@@ -1,10 +1,12 @@
 #include "transactions/transaction_coordinator.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/debug_check.h"
 #include "base/escaped_name.h"
+#include "cluster/plan/group_id.h"
 #include "env/ownership.h"
 
 namespace cairn::transactions {
@@ -175,6 +177,24 @@ void TransactionCoordinator::Advance(const std::string& id) {
   if (!ended() && slot.queue.empty() && table_.Find(id) == nullptr) slots_.erase(found);
 }
 
+// A client adds a partition by its topic's name, and not again when that topic is created anew. The
+// old name is no longer known, so any deleted partition with the same index stands for it.
+bool TransactionCoordinator::FollowsNewTopic(const Transaction* state,
+                                             const Request& request) const {
+  const bool verifies_partitions =
+      request.operation == Operation::kVerify && request.groups.empty();
+  if (!verifies_partitions || state == nullptr || state->phase != Phase::kOpen) return false;
+
+  std::set<PartitionId> deleted;
+  for (const GroupId added : state->partitions) {
+    if (dependencies_.peers.IsDeleted(added)) deleted.insert(cluster::PartitionOf(added));
+  }
+  return std::ranges::all_of(request.partitions, [&](GroupId partition) {
+    return std::ranges::binary_search(state->partitions, partition) ||
+           deleted.contains(cluster::PartitionOf(partition));
+  });
+}
+
 void TransactionCoordinator::Begin(Slot& slot) {
   const Request& request = slot.queue.front().request;
   const std::string id = request.id;
@@ -185,6 +205,12 @@ void TransactionCoordinator::Begin(Slot& slot) {
   }
 
   Step step = Decide(state, request, slot.spare_producer_id, dependencies_.clock.WallMs());
+  if (step.answer.error == ErrorCode::kTransactionAbortable && FollowsNewTopic(state, request)) {
+    Request addition = request;
+    addition.operation = Operation::kAdd;
+    step = Decide(state, addition, slot.spare_producer_id, dependencies_.clock.WallMs());
+  }
+
   const bool is_verified =
       request.operation == Operation::kVerify && step.answer.error == ErrorCode::kNone;
   const bool names_predicted_group =

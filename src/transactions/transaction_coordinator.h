@@ -61,6 +61,8 @@ class CoordinatorPeers {
   virtual void WriteMarker(GroupId partition, const Marker& marker, Written done) = 0;
   virtual void WriteMarker(const std::string& group, const Marker& marker, Written done) = 0;
   virtual void AllocateProducerId(absl::AnyInvocable<void(absl::StatusOr<int64_t>)> done) = 0;
+  // False if this node's metadata is too old to tell.
+  virtual bool IsDeleted(GroupId partition) const = 0;
   // Logs a timeout, a fenced producer or a late request.
   virtual void Report(std::string_view event, const std::string& id, ProducerEpoch producer) = 0;
 };
@@ -146,6 +148,7 @@ class TransactionCoordinator final : public std::enable_shared_from_this<Transac
 
   // These handle the first request of the slot's queue.
   void Begin(Slot& slot);
+  bool FollowsNewTopic(const Transaction* state, const Request& request) const;
   static void PredictGroup(Slot& slot, Step& step);
   void AllocateProducerId(Slot& slot);
   void Finish(Slot& slot, const Step& step);

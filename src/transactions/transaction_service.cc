@@ -286,15 +286,19 @@ void TransactionService::AbortInPartition(GroupId partition, ProducerEpoch produ
 
 // ---- for the coordinators ----
 
+bool TransactionService::IsDeleted(GroupId partition) const {
+  const auto view = dependencies_.node.metadata();
+  const cluster::TopicNumber topic = cluster::TopicOf(partition);
+  return topic < view->metadata.next_topic && view->metadata.FindTopic(topic) == nullptr;
+}
+
 void TransactionService::WriteMarker(GroupId partition, const Marker& marker, Written done) {
   const auto view = dependencies_.node.metadata();
   if (view->metadata.FindPartition(partition) == nullptr) {
     // A deleted topic needs no marker. But this node's metadata may only be behind.
-    const cluster::TopicNumber topic = cluster::TopicOf(partition);
-    const bool is_deleted =
-        topic < view->metadata.next_topic && view->metadata.FindTopic(topic) == nullptr;
-    return done(is_deleted ? absl::OkStatus()
-                           : absl::UnavailableError("this node's metadata lacks the partition"));
+    return done(IsDeleted(partition)
+                    ? absl::OkStatus()
+                    : absl::UnavailableError("this node's metadata lacks the partition"));
   }
 
   const auto role = marker.commit ? log::TransactionRole::kCommit : log::TransactionRole::kAbort;

@@ -84,6 +84,7 @@ class TransactionService final : private CoordinatorPeers {
   void WriteMarker(GroupId partition, const Marker& marker, Written done) override;
   void WriteMarker(const std::string& group, const Marker& marker, Written done) override;
   void AllocateProducerId(absl::AnyInvocable<void(absl::StatusOr<int64_t>)> done) override;
+  bool IsDeleted(GroupId partition) const override;
   void Report(std::string_view event, const std::string& id, ProducerEpoch producer) override;
 
   cluster::CoordinatedTopic<TransactionCoordinator>::Definition DefineTopic();
