@@ -154,6 +154,24 @@ TEST_F(KafkaGatewayTest, AnswersForPartitionsThatOtherNodesLead) {
   }
 }
 
+TEST_F(KafkaGatewayTest, AFetchThatCannotWaitReportsTheEndsOfAllPartitions) {
+  CreateTopic("orders", kPartitions);
+  kafka::FetchRequest fetch;
+  fetch.topics.push_back({.name = "orders"});
+  for (int32_t i = 0; i < kPartitions; ++i) fetch.topics[0].partitions.push_back({.partition = i});
+
+  // Each attempt has a new connection, so that its node has forgotten the ends. A slow leader may
+  // leave one unknown.
+  for (const std::string& gateway : gateways_) {
+    EXPECT_TRUE(Await([&] {
+      const auto answer = TestClient(gateway).Call<kafka::FetchResponse>(fetch, 11);
+      return std::ranges::all_of(answer->response.topics.at(0).partitions, [](const auto& one) {
+        return one.error == 0 && one.high_watermark == 0;
+      });
+    }));
+  }
+}
+
 TEST_F(KafkaGatewayTest, FencesAConsumerThatHasReadAnEarlierTopicOfTheName) {
   CreateTopic("orders");
   const int64_t created_ms =

@@ -13,6 +13,7 @@
 #include "env/scope.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/limits.h"
+#include "kafka_rpc/records/fetch_ends.h"
 #include "kafka_rpc/records/fetch_preload.h"
 #include "kafka_rpc/records/fetch_reader.h"
 #include "kafka_rpc/records/fetch_session.h"
@@ -413,10 +414,28 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     if (timer_ != 0) call_->loop().Cancel(timer_);
   }
 
+  // Some clients (aiokafka) take an unknown high watermark for the end of an empty log.
   void Finish() {
     CAIRN_DCHECK_ON(call_->loop());
     if (has_ended()) return;
     CAIRN_DCHECK(!is_busy(), "the loop leaves the request alone while a step runs");
+
+    std::vector<FetchPart*> unknown;
+    for (FetchPart& part : parts_) {
+      const bool needs_end =
+          IsElsewhere(part) && part.entries.empty() && part.error == ErrorCode::kNone;
+      if (needs_end && !part.target.partition->Find(broker::LogPlace::End()).ok()) {
+        unknown.push_back(&part);
+      }
+    }
+    if (unknown.empty() || call_->abandoned()) return Respond();
+
+    phase_ = Phase::kBusy;
+    session_.SetWake(nullptr);
+    AwaitEnds(call_->loop(), unknown, [self = shared_from_this()] { self->Respond(); });
+  }
+
+  void Respond() {
     End();
     if (call_->abandoned()) return;
 

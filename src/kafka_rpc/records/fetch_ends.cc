@@ -1,0 +1,51 @@
+#include "kafka_rpc/records/fetch_ends.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+namespace cairn::kafka_rpc {
+namespace {
+
+// While a leader does not answer, the records of the other partitions are this late.
+constexpr int64_t kEndsWaitNs = 100'000'000;
+
+// Its timer owns it.
+struct EndsWait {
+  absl::AnyInvocable<void()> done;
+  size_t missing = 0;
+  env::Executor::TimerId timer = 0;
+
+  void End() {
+    if (done != nullptr) std::exchange(done, nullptr)();
+  }
+};
+
+}  // namespace
+
+void AwaitEnds(env::Executor& loop, const std::vector<FetchPart*>& parts,
+               absl::AnyInvocable<void()> done) {
+  const auto wait = std::make_shared<EndsWait>();
+  wait->done = std::move(done);
+  wait->missing = parts.size();
+  wait->timer = loop.PostAfter(kEndsWaitNs, [wait] { wait->End(); });
+
+  const auto on_answer = [weak = std::weak_ptr(wait), &loop](const absl::Status& /*status*/) {
+    if (weak.expired()) return;
+    loop.Post([weak, &loop] {
+      const auto pending = weak.lock();
+      if (pending == nullptr) return;
+      --pending->missing;
+      if (pending->missing > 0) return;
+      loop.Cancel(pending->timer);
+      pending->End();
+    });
+  };
+  // After an error, the response reports that the end is unknown.
+  for (const FetchPart* const part : parts) {
+    part->target.partition->AwaitPlace(broker::LogPlace::End(), broker::EndIs::kKnown, on_answer);
+  }
+}
+
+}  // namespace cairn::kafka_rpc
