@@ -89,6 +89,29 @@ class UpdateTest(InitClusterTest):
         self.update(prod, "--add", "127.0.0.5", "--offline")
         self.assertEqual(self.setting(prod, 5, "node_name"), "node-5")
 
+    def test_certificates_have_the_host_of_the_gateway(self):
+        prod = self.directory_of_0_6()
+        for n in (1, 2, 3):
+            with (prod / f"node-{n}/cairn.yaml").open("a") as config:
+                config.write("kafka_gateway_addr: 0.0.0.0:9092\nkafka_gateway_advertise_addr: kafka.example:9092\n")
+        (prod / "certs/node-2.pem").unlink()
+        (prod / "certs/node-2-key.pem").unlink()
+        hosts = ("--host", "127.0.0.2", "--host", "::2", "--host", "other.example")
+        self.cairn("certs", "issue", "node-2", "--node", "--dir", prod / "certs", *hosts)
+
+        self.update(prod, "--add", "127.0.0.4", "--replace", "node-2=127.0.0.9", "--offline")
+        self.assertEqual(json.loads(self.update(prod, "--offline", "-o", "json"))["changed"], [])
+
+        def names_of(node):
+            words = ("openssl", "x509", "-noout", "-ext", "subjectAltName", "-in", prod / node / "node.pem")
+            return subprocess.check_output(words, text=True).splitlines()[1].strip()
+
+        self.assertEqual(names_of("node-1"), "IP Address:127.0.0.1, DNS:kafka.example")
+        self.assertEqual(names_of("node-4"), "IP Address:127.0.0.4, DNS:kafka.example")
+        self.assertEqual(
+            names_of("node-2"), "IP Address:127.0.0.9, IP Address:0:0:0:0:0:0:0:2, DNS:other.example, DNS:kafka.example"
+        )
+
     def test_a_certificate_from_elsewhere_is_kept(self):
         prod = self.directory_of_0_6()
         self.cairn("certs", "init", "--dir", "company")

@@ -51,9 +51,9 @@ SettingChanges AddressSettings(const env::HostPort& address, const DefinedNode& 
 }
 
 absl::Status IssueNodeCertificate(const ClusterDirectory& directory, const std::string& name,
-                                  const env::HostPort& address) {
+                                  std::vector<std::string> hosts) {
   return directory.CertificatesIn("certs").IssueAgain(
-      {.common_name = name, .hosts = {address.host}, .server = true}, kClusterNodeDays);
+      {.common_name = name, .hosts = std::move(hosts), .server = true}, kClusterNodeDays);
 }
 
 // A node whose files were deleted may still be a member, and a new node with its name would replace
@@ -181,7 +181,7 @@ absl::StatusOr<std::vector<std::string>> AddDefinedNode(ClusterDirectory& direct
     settings.changes["bootstrap_expect"] = 2;
     of_others["bootstrap_expect"] = 2;
   }
-  CAIRN_RETURN_IF_ERROR(IssueNodeCertificate(directory, name, added));
+  CAIRN_RETURN_IF_ERROR(IssueNodeCertificate(directory, name, {added.host}));
   CAIRN_RETURN_IF_ERROR(WriteNewNode(directory, name, settings.changes));
 
   for (const DefinedNode& node : directory.nodes()) {
@@ -218,7 +218,12 @@ absl::Status ReplaceDefinedNode(ClusterDirectory& directory, const std::string& 
     CAIRN_RETURN_IF_ERROR(certificates.Reissue(name, issued.at(name).certificate.pem,
                                                certificates.AfterDays(kClusterNodeDays)));
   } else {
-    CAIRN_RETURN_IF_ERROR(IssueNodeCertificate(directory, name, after));
+    std::vector<std::string> hosts;
+    if (issued.contains(name)) hosts = security::HostsOf(issued.at(name).certificate);
+    std::erase(hosts, before.host);
+    std::erase(hosts, after.host);
+    hosts.insert(hosts.begin(), after.host);
+    CAIRN_RETURN_IF_ERROR(IssueNodeCertificate(directory, name, std::move(hosts)));
   }
   if (RpcAddressOf(after) == RpcAddressOf(before)) return absl::OkStatus();
 

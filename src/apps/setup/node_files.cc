@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
 
 #include "apps/setup/node_trust.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "env/host_port.h"
 #include "security/users/password_file.h"
 
 namespace cairn::apps {
@@ -41,6 +43,19 @@ class NodeFiles {
 
   void AddMissing(std::string_view why) { result_.AddMissing(base::StrCat(node_.name, ": ", why)); }
 
+  // The host at which Kafka clients reach the node's gateway, if the certificate lacks it.
+  std::optional<std::string> UncoveredGatewayHost(const security::Certificate& certificate) const {
+    const std::string& advertised = node_.config.kafka_gateway_advertise_addr;
+    const bool serves_clients =
+        node_.config.server_tls.certificate == node_.InstalledFile("node.pem");
+    if (advertised.empty() || !serves_clients) return std::nullopt;
+
+    // The node itself rejects a malformed address.
+    const auto address = env::ParseHostPort(advertised);
+    if (!address.ok() || security::CoversHost(certificate, address->host)) return std::nullopt;
+    return address->host;
+  }
+
   absl::Status UpdateCertificate() {
     CAIRN_ASSIGN_OR_RETURN(const bool is_own, UsesOwnCertificate(directory_, authorities_, node_));
     if (!is_own) return absl::OkStatus();
@@ -53,7 +68,12 @@ class NodeFiles {
           base::StrCat(directory_.PathOf("certs"), " has no certificate and key of its CA for ",
                        node_.name, "; issue them with --replace ", node_.name));
     }
-    if (own->second.is_revoked) {
+    if (const auto gateway = UncoveredGatewayHost(own->second.certificate)) {
+      std::vector<std::string> hosts = security::HostsOf(own->second.certificate);
+      hosts.push_back(*gateway);
+      CAIRN_RETURN_IF_ERROR(certificates.IssueAgain(
+          {.common_name = node_.name, .hosts = hosts, .server = true}, kClusterNodeDays));
+    } else if (own->second.is_revoked) {
       CAIRN_RETURN_IF_ERROR(certificates.Reissue(node_.name, own->second.certificate.pem,
                                                  certificates.AfterDays(kClusterNodeDays)));
     }

@@ -1,10 +1,12 @@
 #include "security/tls/certificate_chain.h"
 
+#include <arpa/inet.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/check.h"
@@ -63,6 +65,35 @@ absl::StatusOr<Certificates> ReadCertificates(std::string_view pem) {
   }
   ERR_clear_error();
   return certificates;
+}
+
+std::vector<std::string> HostsOf(const Certificate& certificate) {
+  const CertificatePtr parsed = ReadNextCertificate(ReaderOf(certificate.pem).get());
+  CAIRN_CHECK(parsed != nullptr, "a Certificate has been parsed before");
+  auto* const names = static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(parsed.get(), NID_subject_alt_name, nullptr, nullptr));
+
+  std::vector<std::string> hosts;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names); ++i) {
+    const GENERAL_NAME* const name = sk_GENERAL_NAME_value(names, i);
+    if (name->type == GEN_DNS) hosts.push_back(TextOf(name->d.dNSName));
+    if (name->type != GEN_IPADD) continue;
+
+    const int length = ASN1_STRING_length(name->d.iPAddress);
+    std::array<char, INET6_ADDRSTRLEN> text{};
+    if (length != sizeof(in_addr) && length != sizeof(in6_addr)) continue;
+    inet_ntop(length == sizeof(in_addr) ? AF_INET : AF_INET6,
+              ASN1_STRING_get0_data(name->d.iPAddress), text.data(), text.size());
+    hosts.emplace_back(text.data());
+  }
+  GENERAL_NAMES_free(names);
+  return hosts;
+}
+
+bool CoversHost(const Certificate& certificate, const std::string& host) {
+  const CertificatePtr parsed = ReadNextCertificate(ReaderOf(certificate.pem).get());
+  CAIRN_CHECK(parsed != nullptr, "a Certificate has been parsed before");
+  return NamesHost(parsed.get(), host);
 }
 
 bool HasSigned(const Certificate& issuer, const Certificate& certificate) {

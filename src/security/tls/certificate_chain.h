@@ -29,6 +29,11 @@ using Certificates = std::vector<Certificate>;
 // one is corrupt.
 absl::StatusOr<Certificates> ReadCertificates(std::string_view pem);
 
+// The host names and IP addresses that a certificate lists.
+std::vector<std::string> HostsOf(const Certificate& certificate);
+// Whether a client that dials `host` accepts the certificate's names.
+bool CoversHost(const Certificate& certificate, const std::string& host);
+
 // Whether `issuer` has signed `certificate`.
 bool HasSigned(const Certificate& issuer, const Certificate& certificate);
 

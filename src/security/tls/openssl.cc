@@ -84,4 +84,9 @@ bool IsAddress(const std::string& host) {
   return address != nullptr;
 }
 
+bool NamesHost(X509* certificate, const std::string& host) {
+  if (IsAddress(host)) return X509_check_ip_asc(certificate, host.c_str(), 0) == 1;
+  return X509_check_host(certificate, host.data(), host.size(), 0, nullptr) == 1;
+}
+
 }  // namespace cairn::security

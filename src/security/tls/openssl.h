@@ -50,5 +50,7 @@ int64_t SecondsOf(const ASN1_TIME* time);
 
 // Whether `host` is an IP address, as certificates tell them from names.
 bool IsAddress(const std::string& host);
+// Whether the certificate is valid for this host name or IP address.
+bool NamesHost(X509* certificate, const std::string& host);
 
 }  // namespace cairn::security

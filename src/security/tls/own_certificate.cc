@@ -14,9 +14,7 @@ absl::Status CheckOwnCertificate(const TlsIdentity& identity, const std::string&
   CAIRN_RETURN_IF_ERROR(identity.accept_peer->CheckPeer(pem).status());
   CAIRN_RETURN_IF_ERROR(identity.dial_peer->CheckPeer(pem).status());
   X509* const own = SSL_CTX_get0_certificate(identity.accept_peer->get());
-  const int matches = IsAddress(host) ? X509_check_ip_asc(own, host.c_str(), 0)
-                                      : X509_check_host(own, host.data(), host.size(), 0, nullptr);
-  if (matches == 1) return absl::OkStatus();
+  if (NamesHost(own, host)) return absl::OkStatus();
   return absl::UnauthenticatedError(base::StrCat("it lacks the node's address ", host));
 }
 
