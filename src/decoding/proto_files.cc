@@ -196,6 +196,28 @@ const pb::FileDescriptor* LibraryProto(const std::string& name) {
   return pb::DescriptorPool::generated_pool()->FindFileByName(name);
 }
 
+// Serializers register descriptor.proto like any other import.
+bool DefinesOptions(const pb::FileDescriptorProto& file) {
+  return file.package() == "google.protobuf" &&
+         std::ranges::any_of(file.message_type(), [](const pb::DescriptorProto& message) {
+           return message.name() == "FieldOptions";
+         });
+}
+
+// Visits all parts of a FileDescriptorProto.
+void ClearOptions(pb::Message& part) {
+  const pb::Reflection& reflection = *part.GetReflection();
+  std::vector<const pb::FieldDescriptor*> fields;
+  reflection.ListFields(part, &fields);
+  for (const pb::FieldDescriptor* field : fields) {
+    if (field->name() == "options") reflection.ClearField(&part, field);
+    if (field->message_type() == nullptr || !field->is_repeated()) continue;
+    for (int i = 0; i < reflection.FieldSize(part, field); ++i) {
+      ClearOptions(*reflection.MutableRepeatedMessage(&part, field, i));
+    }
+  }
+}
+
 absl::StatusOr<const pb::FileDescriptor*> LinkProtoFile(const NamedSchema& source,
                                                         pb::DescriptorPool& pool) {
   pb::FileDescriptorProto file;
@@ -209,6 +231,8 @@ absl::StatusOr<const pb::FileDescriptor*> LinkProtoFile(const NamedSchema& sourc
     CAIRN_RETURN_IF_ERROR(errors.status);
     file.set_name(source.name);
     MarkSimilarFields(file);
+    // A newer descriptor.proto uses its own options, which the library does not know.
+    if (DefinesOptions(file) && UsesNewerOptions(file)) ClearOptions(file);
     if (pool.FindFileByName(options_file) == nullptr && UsesNewerOptions(file)) {
       CAIRN_RETURN_IF_ERROR(LinkProtoFile({.name = options_file, .text = ""}, pool).status());
     }

@@ -359,6 +359,20 @@ TEST(SchemaFormatsTest, MapsArePrintedAsMapsAmongTheirNestedMessages) {
   }
 }
 
+TEST(SchemaFormatsTest, ANewerDescriptorProtoCanBeRegistered) {
+  const std::string text =
+      "syntax = 'proto2'; package google.protobuf; message FieldOptions { extensions 1000 to max "
+      "[declaration = {number: 1000, reserved: true}]; "
+      "optional bool a = 1 [retention = RETENTION_RUNTIME, feature_support = {edition: 1}]; }";
+  EXPECT_EQ(Fault(kProto, text), "");
+
+  google::protobuf::FileDescriptorProto file;
+  google::protobuf::FileDescriptorProto::descriptor()->file()->CopyTo(&file);
+  auto& options = *file.mutable_message_type(0)->mutable_field(0)->mutable_options();
+  options.mutable_unknown_fields()->AddVarint(17, 1);
+  EXPECT_EQ(Fault(kProto, absl::Base64Escape(file.SerializeAsString())), "");
+}
+
 TEST(SchemaFormatsTest, FaultsHaveTheirPositions) {
   EXPECT_THAT(Fault(kAvro, "/* a\r\nb */\r{'ä': int}"), HasSubstr("line 3, column 7"));
   EXPECT_THAT(Fault(kAvro, AvroRecord("{'name':'a','type':['null','strng']}")),
