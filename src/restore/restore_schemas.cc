@@ -214,7 +214,8 @@ class SchemaRestore {
     const bool is_same_cluster = work_.cluster == choice_.into;
     schemas::Transfer transfer(target_.Registry(),
                                {.mode = schemas::TransferOptions::Mode::kMerge,
-                                .id_gap = is_same_cluster ? 0 : broker::kSchemaIdGap});
+                                .id_gap = is_same_cluster ? 0 : broker::kSchemaIdGap,
+                                .is_own_past = is_same_cluster});
     const auto verdicts = transfer.RunFor(bundle, topics, scope);
     if (!verdicts.ok()) {
       if (!absl::IsUnimplemented(verdicts.status()))
@@ -229,6 +230,7 @@ class SchemaRestore {
       const auto verdict = verdicts->topics.find(work_.topics[i].archived.name);
       if (verdict != verdicts->topics.end()) RefuseTopic(i, verdict->second);
     }
+    CAIRN_RETURN_IF_ERROR(WarnOfDeletedSubjects(transfer, bundle, topics));
     for (const std::string& line : verdicts->others)
       (is_whole ? work_.findings : work_.warnings).push_back("schema " + line);
     if (!transfer.refusal().ok() && !is_same_cluster) {
@@ -243,6 +245,23 @@ class SchemaRestore {
       std::erase(work_.findings, not_copied_);
       work_.notes.emplace_back(
           "_schemas  merged into this cluster's registry, which has other records");
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status WarnOfDeletedSubjects(const schemas::Transfer& transfer,
+                                     const schemas::Bundle& bundle,
+                                     const std::vector<schemas::TopicToCopy>& topics) {
+    for (const schemas::TopicToCopy& topic : topics) {
+      for (const std::string& subject : {topic.name + "-key", topic.name + "-value"}) {
+        CAIRN_ASSIGN_OR_RETURN(const bool is_deleted, transfer.IsDeletedThere(bundle, subject));
+        std::string warning = base::StrCat("the subject ", subject,
+                                           " stays deleted, so its records can be read, but "
+                                           "producers may fail; register its schema again");
+        if (is_deleted && std::ranges::count(work_.warnings, warning) == 0) {
+          work_.warnings.push_back(std::move(warning));
+        }
+      }
     }
     return absl::OkStatus();
   }

@@ -164,6 +164,23 @@ class SitesTest(LabCase):
         self.assertEqual(site.run("consume", "old-orders", "--decode"), before)
         self.assertEqual(succeed(site.ports[0], "GET", "/subjects/orders-value/versions/latest"), latest)
 
+    def test_a_restore_changes_no_latest_version_and_names_a_deleted_subject(self):
+        site, backup = self.site("keeping"), str(self.lab.directory / "with-bad-version")
+        latest = succeed(site.ports[0], "GET", "/subjects/orders-value/versions/latest")
+        evolve(site, "bad")
+        site.run("backup", backup)
+        before = site.run("consume", "orders", "--decode")
+        for query in ("", "?permanent=true"):
+            succeed(site.ports[0], "DELETE", "/subjects/orders-value/versions/2" + query)
+
+        restore = ("restore", "--from", backup, "--topic", "orders", "--as")
+        self.assertNotIn("stays deleted", str(site.json(*restore, "copy")))
+        self.assertEqual(site.run("consume", "copy", "--decode"), before)
+        self.assertEqual(succeed(site.ports[0], "GET", "/subjects/orders-value/versions/latest"), latest)
+
+        succeed(site.ports[0], "DELETE", "/subjects/orders-value")
+        self.assertIn("orders-value stays deleted", site.json(*restore, "second-copy")["warnings"][0])
+
     def test_the_topic_of_the_schemas_can_be_mirrored_after_another_topic(self):
         source = self.site("named")
         once = ("mirror", "run", "--once", "--from", source.address)

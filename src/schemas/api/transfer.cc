@@ -55,7 +55,11 @@ nlohmann::json StateOfForeign(Call& call, const ForeignVersion& foreign) {
   nlohmann::json state = {{"state", "missing"}};
   if (sees_all || call.MayRead(subject)) {
     const Version* const holder = VersionAt(call.table, subject, foreign.version.number);
-    state["subjectExists"] = call.table.FindSubject(subject) != nullptr;
+    const Subject* const known = call.table.FindSubject(subject);
+    state["subjectExists"] = known != nullptr;
+    if (known != nullptr && std::ranges::all_of(known->versions, &Version::deleted)) {
+      state["subjectDeleted"] = true;
+    }
     state["versionTaken"] = holder != nullptr && holder->id != foreign.version.id;
   }
   const StoredSchema* const stored = call.table.Find(foreign.version.id);

@@ -144,7 +144,9 @@ absl::StatusOr<Json> Transfer::Store(const Bundle& bundle, const VersionKey& key
   const bool replaces = options_.mode == TransferMode::kReplace;
   const bool is_in_subject = Member(state, "subject") == subject;
   const bool is_in_place = is_in_subject && Member(state, "version") == key.second;
-  const bool is_diverged = !replaces && diverged_.contains(subject);
+  const bool has_own_history =
+      diverged_.contains(subject) || (options_.is_own_past && existed_.at(subject));
+  const bool is_diverged = !replaces && has_own_history;
   if (is_present && (is_aside || (is_diverged && is_in_subject) ||
                      (is_in_place && !(replaces && body.contains("deleted"))))) {
     return absl::StatusOr<Json>(absl::in_place, state);
@@ -162,6 +164,18 @@ absl::StatusOr<Json> Transfer::Store(const Bundle& bundle, const VersionKey& key
   auto stored = Post("/schemas/import/" + decoding::EscapeSubject(subject) + query, body);
   if (stored.ok() && Member(*stored, "state") == "present") ++stored_;
   return stored;
+}
+
+absl::StatusOr<bool> Transfer::IsDeletedThere(const Bundle& bundle,
+                                              const std::string& subject) const {
+  const auto first = bundle.versions.lower_bound({subject, 0});
+  if (first == bundle.versions.end() || first->first.first != subject) return false;
+
+  const auto& [key, entry] = *first;
+  const Json body = WriteVersion(subject, {key.second, entry.id, entry.deleted}, entry.schema);
+  CAIRN_ASSIGN_OR_RETURN(const Json state,
+                         Post("/schemas/compare/" + decoding::EscapeSubject(subject), body));
+  return Member(state, "subjectDeleted") == true;
 }
 
 absl::StatusOr<TopicVerdicts> Transfer::RunFor(const Bundle& bundle,

@@ -30,6 +30,9 @@ struct TransferOptions {
   Mode mode = Mode::kCompare;
   std::string suffix = {};
   int32_t id_gap = 0;  // further IDs to reserve, which the source may have handed out since
+  // The source is the destination's own past, so a version that a subject lacks was deleted. It is
+  // added as soft-deleted.
+  bool is_own_past = false;
 };
 
 // Why versions are not at the destination: ALREADY_EXISTS if their ID names, or may name, another
@@ -62,6 +65,10 @@ class Transfer {
   // The same for the schemas that the records of these topics may use.
   absl::StatusOr<TopicVerdicts> RunFor(const Bundle& bundle, const std::vector<TopicToCopy>& topics,
                                        SubjectScope scope);
+
+  // Whether the destination has this subject of `bundle`, but only deleted versions of it. False
+  // for a node before 0.8. Errors: as Run.
+  absl::StatusOr<bool> IsDeletedThere(const Bundle& bundle, const std::string& subject) const;
 
   // Why the last run could not reserve the source's IDs or store schemas; OK if it could.
   const absl::Status& refusal() const { return refusal_; }
