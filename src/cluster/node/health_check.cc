@@ -57,6 +57,18 @@ absl::Status HealthCheck::Readiness() const {
   return health.leaders;
 }
 
+bool HealthCheck::IsCutOff() const {
+  const auto view = core_.metadata();
+  size_t members = 0;
+  size_t heard = 0;
+  for (const auto& [id, node] : view->metadata.nodes) {
+    if (!node.is_member()) continue;
+    ++members;
+    if (id == core_.id() || core_.answering.Hears(id)) ++heard;
+  }
+  return 2 * heard <= members && !ReachesLeaders(view->metadata);
+}
+
 absl::Status HealthCheck::CheckFirstCopies() const {
   if (has_first_copies_) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(core_.CheckMember());

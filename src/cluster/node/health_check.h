@@ -30,6 +30,8 @@ class HealthCheck {
   explicit HealthCheck(const NodeCore& core) : core_(core) {}
 
   NodeHealth Health() const;
+  // True if the node hears no majority of the members, and reaches no leader.
+  bool IsCutOff() const;
   // OK once the node is a member and all its partitions are open and have leaders. Otherwise the
   // status names the missing part.
   absl::Status Readiness() const;

@@ -1,10 +1,13 @@
 // Nodes that do not reach each other, while clients reach all of them.
 #include <gtest/gtest.h>
 
+#include <memory>
 #include <optional>
 #include <string>
 
 #include "cluster/node/health_check.h"
+#include "sim/clients/kafka_connection.h"
+#include "sim/ports/kafka_port.h"
 #include "sim/sim_cluster_testing.h"
 
 namespace cairn::sim {
@@ -85,6 +88,29 @@ TEST_F(CutNetworkTest, ACoordinatorAppendsOnlyWhereItsNodeLeads) {
     ASSERT_TRUE(RunUntil([&] { return answered.has_value(); }));
     EXPECT_EQ(answered->ok(), reads != cluster::ReadsFrom::kHere) << *answered;
   }
+}
+
+TEST_F(CutNetworkTest, AGatewayThatIsCutOffClosesItsConnections) {
+  const auto network = world_.network.AddHost("client", world_.fabric);
+  const auto connect = [&](size_t machine) {
+    auto connection = std::make_shared<KafkaConnection>(world_, "client");
+    connection->Open(*network, base::StrCat(HostOf(machine), ":", kGatewayPort));
+    return connection;
+  };
+  const auto gets_metadata = [&](KafkaConnection& connection) {
+    connection.Send<kafka::MetadataResponse>(kafka::MetadataRequest(), 4, [](auto) {});
+    world_.fabric.RunFor(kSecond);
+    return !connection.broken();
+  };
+  const auto lonely = connect(0);
+  const auto healthy = connect(1);
+  ASSERT_TRUE(gets_metadata(*lonely) && gets_metadata(*healthy));
+
+  CutOff(0);
+  world_.fabric.RunFor(10 * kSecond);
+  EXPECT_FALSE(gets_metadata(*lonely));
+  EXPECT_TRUE(gets_metadata(*healthy));
+  EXPECT_TRUE(gets_metadata(*connect(0)));
 }
 
 TEST_F(CutNetworkTest, ANodeThatReachesNoLeaderSendsClientsElsewhere) {
