@@ -59,6 +59,21 @@ class SurvivorsTest(unittest.TestCase):
                 self.write(producer, values[-1])
         self.assertEqual(self.site.run("consume", "orders").split(), values)
 
+    def test_an_open_transaction_continues_in_a_topic_that_was_created_again(self) -> None:
+        producer = Producer(self.settings(transactional_id="continuing"))
+        producer.init_transactions(LIMIT_S)
+        producer.begin_transaction()
+        self.write(producer, "deleted")
+        producer.produce("payments", "kept", partition=0)
+        producer.flush(LIMIT_S)
+        self.site.run("topic", "delete", "orders", "--yes")
+        self.site.run("topic", "create", "orders")
+
+        self.write(producer, "new")
+        producer.commit_transaction(LIMIT_S)
+        for topic, value in (("orders", "new"), ("payments", "kept")):
+            wait_until(lambda t=topic, v=value: self.site.run("consume", t).split() == [v], f"{topic} has its record")
+
     def interrupt_restore(self) -> Callable[[], object]:
         """Holds the topic orders, which gets 200 records. Returns the function that lets the next restore succeed."""
         for _ in range(2):
