@@ -148,7 +148,7 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
     broker::Partition& partition = *append.partition;
     partition.Produce(
         std::move(append.input.batch), append.input.expected_offset,
-        [self = shared_from_this(), held = append.partition, sequence = append.sequence](
+        [self = shared_from_this(), held = std::move(append.partition), sequence = append.sequence](
             ProduceQueue::Result result) { self->OnAnswer(*held, sequence, std::move(result)); });
   }
 
