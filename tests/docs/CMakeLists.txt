@@ -7,7 +7,7 @@ foreach(page first-steps topics records schemas api clients ops/archive ops/back
   cairn_script_test(docs/${page}
     COMMAND tests/docs/run docs/${page}.md $<TARGET_FILE_DIR:cairn> LABELS docs TIMEOUT 300)
 endforeach()
-foreach(page ops/sso)
+foreach(page ops/sso ops/tracing)
   cairn_script_test(docs/${page}
     COMMAND tests/docs/run --mocks docs/${page}.md $<TARGET_FILE_DIR:cairn> LABELS docs TIMEOUT 300)
 endforeach()
