@@ -2,7 +2,7 @@
 cairn_script_test(readme/commands-do-what-it-says
   COMMAND sh -c "scripts/build release cairn && tests/docs/run README.md build/release/bin" LABELS readme slow TIMEOUT 1800)
 set_tests_properties(readme/commands-do-what-it-says PROPERTIES RESOURCE_LOCK release-build)
-foreach(page first-steps topics records schemas api clients ops/archive ops/backup ops/balancing ops/casbin
+foreach(page first-steps topics records schemas api clients command-line ops/archive ops/backup ops/balancing ops/casbin
     ops/clients ops/cluster ops/install ops/mirror ops/security ops/sizing ops/state ops/teams ops/zones)
   cairn_script_test(docs/${page}
     COMMAND tests/docs/run docs/${page}.md $<TARGET_FILE_DIR:cairn> LABELS docs TIMEOUT 300)
