@@ -51,6 +51,7 @@ from harness import (
 lab: Lab
 jars: str
 MAX_PAUSE_S = 10
+GUIDE = ROOT / "docs/ops/migration.md"
 
 
 def secure_listener() -> tuple[str, ...]:
@@ -145,12 +146,12 @@ class KafkaTest(unittest.TestCase):
         self.assertEqual(read_records(self.cairn.address, topic), expected)
 
     def guide(self, step: str) -> list[str]:
-        """The command that runs a block of the guide, with its settings."""
+        """The command that runs a step of the guide with its settings, and saves the output that the guide shows."""
         script = f'kafka-acls() {{ java -cp "{Path(jars).resolve()}/*" org.apache.kafka.tools.AclCommand "$@"; }}\n'
         script += f"PATH={Path(lab.cairn).parent}:$PATH\n"
         for mark in ("settings", step):
             block = subprocess.run(
-                [ROOT / "tests/docs/blocks", f"mark=test {mark}", ROOT / "docs/ops/migration.md"],
+                [ROOT / "tests/docs/blocks", f"mark=test {mark}", f"steps={lab.directory}", GUIDE],
                 capture_output=True,
                 text=True,
                 check=True,
@@ -167,7 +168,8 @@ class KafkaTest(unittest.TestCase):
             self.guide(step), cwd=lab.directory, env=ENVIRONMENT, capture_output=True, text=True, check=False
         )
         print(f"--- {step}\n{done.stderr}{done.stdout}", end="", flush=True)
-        self.assertEqual(done.returncode, 0)
+        unfinished = lab.directory / "running"  # the output of a block that has failed
+        self.assertEqual(done.returncode, 0, unfinished.read_text() if unfinished.exists() else "")
 
     def test_the_guide_moves_a_running_application(self) -> None:
         create_topics(self.plain, 3)
@@ -220,6 +222,7 @@ class KafkaTest(unittest.TestCase):
         for topic in topics:
             mirror.await_output(f"{topic}: created")
         await_traffic()
+        self.follow("status")
         self.follow("check")
         reader.stop()
         self.follow("consumers")
@@ -273,6 +276,7 @@ class KafkaTest(unittest.TestCase):
         wait_until(lambda: len(returned.places) >= 30, "the group has read the new records")
         returned.stop()
         self.assertEqual([value for _, value in returned.records[PLAIN] if not (value or b"").startswith(b"after")], [])
+        subprocess.run([ROOT / "tests/docs/outputs", lab.directory, lab.directory, GUIDE], check=True)
         self.assertLess(pause, MAX_PAUSE_S)
 
     def test_append_times_and_a_log_start_inside_a_batch(self) -> None:
