@@ -37,8 +37,13 @@ std::optional<double> ReadRfc3339(std::string text) {
   if (!absl::ascii_isdigit(static_cast<unsigned char>(text.front()))) return std::nullopt;
   if (text[kDateBytes] == ' ') text[kDateBytes] = 'T';
 
+  // Java adds the name of a zone after its offset, and omits the seconds of a whole minute.
+  if (text.ends_with(']')) text = text.substr(0, text.rfind('['));
   absl::Time time;
-  if (!absl::ParseTime(absl::RFC3339_full, text, &time, nullptr)) return std::nullopt;
+  const bool is_time = absl::ParseTime(absl::RFC3339_full, text, &time, nullptr) ||
+                       absl::ParseTime("%Y-%m-%d%ET%H:%M%Ez", text, &time, nullptr);
+  if (!is_time) return std::nullopt;
+
   const absl::Duration since = absl::Ceil(time - absl::UnixEpoch(), absl::Milliseconds(1));
   return static_cast<double>(absl::ToInt64Milliseconds(since));
 }

@@ -12,7 +12,8 @@ constexpr int64_t kExampleMs = 1'795'341'600'000;
 TEST(DeliveryTimeTest, AcceptsTheFormsThatLanguagesPrint) {
   for (const char* text : {"1795341600000", " +1795341600000\n", "1795341600000.0", "1.7953416E12",
                            "2026-11-22T10:00:00Z", "2026-11-22t10:00:00z",
-                           "2026-11-22 11:00:00+01:00", "2026-11-22T05:00:00.000-05:00"}) {
+                           "2026-11-22 11:00:00+01:00", "2026-11-22T05:00:00.000-05:00",
+                           "2026-11-22T10:00Z", "2026-11-22T11:00+01:00[Europe/Paris]"}) {
     EXPECT_EQ(ParseDeliveryTime(text), kExampleMs) << text;
   }
 }
@@ -27,7 +28,7 @@ TEST(DeliveryTimeTest, IsNeverEarly) {
 TEST(DeliveryTimeTest, GuessesNoTimeZoneOrUnit) {
   for (const char* text :
        {"", "soon", "nan", "inf", "0x10", "1h", "2026-11-22", "2026-11-22T10:00:00",
-        "infinite-future", "1795341600", "1795341600.5"}) {
+        "2026-11-22T10:00[UTC]", "infinite-future", "1795341600", "1795341600.5"}) {
     EXPECT_EQ(ParseDeliveryTime(text), std::nullopt) << text;
   }
 }
