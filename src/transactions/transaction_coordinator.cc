@@ -177,8 +177,8 @@ void TransactionCoordinator::Advance(const std::string& id) {
   if (!ended() && slot.queue.empty() && table_.Find(id) == nullptr) slots_.erase(found);
 }
 
-// A client adds a partition by its topic's name, and not again when that topic is created anew. The
-// old name is no longer known, so any deleted partition with the same index stands for it.
+// A client adds a partition by its topic's name, and only once, even if that topic is re-created.
+// The old name is no longer known, so any deleted partition with the same index stands for it.
 bool TransactionCoordinator::FollowsNewTopic(const Transaction* state,
                                              const Request& request) const {
   const bool verifies_partitions =

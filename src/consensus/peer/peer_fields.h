@@ -56,7 +56,7 @@ class Writer {
   std::string out_;
 };
 
-// Reads them; after the first field that is not there or not allowed, failed() holds for good.
+// Reads them; after the first field that is not there or not allowed, failed() holds permanently.
 class Reader {
  public:
   explicit Reader(std::string_view bytes) : rest_(bytes) {}
