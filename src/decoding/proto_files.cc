@@ -196,7 +196,7 @@ const pb::FileDescriptor* LibraryProto(const std::string& name) {
   return pb::DescriptorPool::generated_pool()->FindFileByName(name);
 }
 
-// Serializers register descriptor.proto like any other import.
+// Serializers register the file that defines Protobuf's options like any other import.
 bool DefinesOptions(const pb::FileDescriptorProto& file) {
   return file.package() == "google.protobuf" &&
          std::ranges::any_of(file.message_type(), [](const pb::DescriptorProto& message) {
@@ -231,7 +231,7 @@ absl::StatusOr<const pb::FileDescriptor*> LinkProtoFile(const NamedSchema& sourc
     CAIRN_RETURN_IF_ERROR(errors.status);
     file.set_name(source.name);
     MarkSimilarFields(file);
-    // A newer descriptor.proto uses its own options, which the library does not know.
+    // A newer version of that file uses its own options, which the library does not know.
     if (DefinesOptions(file) && UsesNewerOptions(file)) ClearOptions(file);
     if (pool.FindFileByName(options_file) == nullptr && UsesNewerOptions(file)) {
       CAIRN_RETURN_IF_ERROR(LinkProtoFile({.name = options_file, .text = ""}, pool).status());
