@@ -65,7 +65,7 @@ class BulkBudget {
 
   mutable base::Mutex mutex_;
   // Rates are in bytes per second.
-  double rate_ CAIRN_GUARDED_BY(mutex_) = kMinBytesPerSecond;
+  double rate_ CAIRN_GUARDED_BY(mutex_) = 4 * kMinBytesPerSecond;
   double last_used_rate_ CAIRN_GUARDED_BY(mutex_) = 0;
   int64_t paid_until_ns_ CAIRN_GUARDED_BY(mutex_) = 0;
   Window window_ CAIRN_GUARDED_BY(mutex_);
