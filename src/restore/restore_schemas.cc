@@ -179,7 +179,7 @@ class SchemaRestore {
     if (topic == nullptr) return absl::OkStatus();
 
     StoredRegistry registry(LastWriteOfDeletedMs(ids));
-    if (const absl::Status read = ReadTopic(*topic, registry); !read.ok()) {
+    if (absl::Status read = ReadTopic(*topic, registry); !read.ok()) {
       if (!absl::IsDataLoss(read)) return read;
       Refuse(ids, read);
       return absl::OkStatus();
