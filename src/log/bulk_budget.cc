@@ -16,8 +16,8 @@ constexpr int64_t kBulkCreditNs = 20'000'000;
 // A shorter pause is not worth a timer. Its debt remains.
 constexpr int64_t kMinBulkPauseNs = 1'000'000;
 
-// Commits are disturbed when they take a quarter longer, and this much more.
-constexpr int64_t kCommitSlackNs = 1'000'000;
+// Commits are disturbed when they take half as long again, and this much more.
+constexpr int64_t kCommitSlackNs = 2'000'000;
 // The producers' load may have changed since the undisturbed time was measured.
 constexpr int64_t kMeasureAgainAfterNs = 10'000'000'000;
 
@@ -34,7 +34,7 @@ constexpr double kCarefulRaiseFactor = 1.005;
 constexpr double kMaxRaiseFactor = 1.1;
 
 int64_t DisturbedAboveNs(int64_t undisturbed_ns) {
-  return undisturbed_ns + undisturbed_ns / 4 + kCommitSlackNs;
+  return undisturbed_ns + undisturbed_ns / 2 + kCommitSlackNs;
 }
 
 int64_t MedianCommitNs(std::vector<int64_t>& commits_ns) {
