@@ -204,7 +204,7 @@ absl::StatusOr<ChainPlan> PlanObjects(env::ObjectStore& store, const archive::Li
     if (summary.is_skip() &&
         std::ranges::find(later, summary.end.offset, &archive::ChainBase::end) != later.end()) {
       // The records between the previous copy and that base were never copied.
-      if (*until_ms <= covered_ms) return plan;
+      if (!until_ms || *until_ms <= covered_ms) return plan;
       return CompactedBeforeCopy(folder, later.front().as_of_ms);
     }
     // Releases before 0.4 do not say whether a run has reached the end of the partition.
@@ -263,18 +263,25 @@ absl::Status NoBase(const std::string& folder, Offset start,
       " or later"));
 }
 
-absl::StatusOr<ChainPlan> PlanKeptChain(env::ObjectStore& store, const std::string& folder,
-                                        broker::KeptChain kept, std::optional<int64_t> until_ms) {
-  const Offset start = kept.start.offset;
-  const bool behind_base = kept.start.follows_base;
+using Bases = std::vector<archive::ChainBase>;
+
+absl::StatusOr<Bases> FindKeptBases(env::ObjectStore& store, const std::string& folder,
+                                    Offset start) {
   CAIRN_ASSIGN_OR_RETURN(archive::FoundBases found,
                          env::Await<absl::StatusOr<archive::FoundBases>>([&](auto done) {
                            archive::FindBases(store, folder, std::move(done));
                          }));
-  std::vector<archive::ChainBase>& bases = found.bases;
-  std::erase_if(bases, [&](const auto& base) { return base.end < start; });
-  const auto too_late = std::ranges::find_if(
-      bases, [&](const auto& base) { return until_ms && base.as_of_ms > *until_ms; });
+  std::erase_if(found.bases, [&](const auto& base) { return base.end < start; });
+  return std::move(found.bases);
+}
+
+// The plan begins with the base before `too_late`, if there is one.
+absl::StatusOr<ChainPlan> PlanKeptChain(env::ObjectStore& store, const std::string& folder,
+                                        broker::KeptChain kept, const Bases& bases,
+                                        Bases::const_iterator too_late,
+                                        std::optional<int64_t> until_ms) {
+  const Offset start = kept.start.offset;
+  const bool behind_base = kept.start.follows_base;
   const std::span<const archive::ChainBase> later(too_late, bases.end());
   const archive::ChainBase* const base = too_late == bases.begin() ? nullptr : &too_late[-1];
   if (base == nullptr && behind_base) return NoBase(folder, start, later);
@@ -302,10 +309,35 @@ absl::StatusOr<ChainPlan> PlanChain(env::ObjectStore& store, const std::string& 
   ChainPlan plan;
   CAIRN_RETURN_IF_ERROR(
       broker::UseKeptChain(store, folder, [&](broker::KeptChain kept) -> absl::Status {
-        CAIRN_ASSIGN_OR_RETURN(plan, PlanKeptChain(store, folder, std::move(kept), until_ms));
+        CAIRN_ASSIGN_OR_RETURN(const Bases bases, FindKeptBases(store, folder, kept.start.offset));
+        const auto too_late = std::ranges::find_if(
+            bases, [&](const auto& base) { return until_ms && base.as_of_ms > *until_ms; });
+        CAIRN_ASSIGN_OR_RETURN(
+            plan, PlanKeptChain(store, folder, std::move(kept), bases, too_late, until_ms));
         return absl::OkStatus();
       }));
   return plan;
+}
+
+absl::StatusOr<std::vector<ChainPlan>> PlanReplacedCopies(env::ObjectStore& store,
+                                                          const std::string& folder,
+                                                          int64_t since_ms) {
+  std::vector<ChainPlan> plans;
+  CAIRN_RETURN_IF_ERROR(
+      broker::UseKeptChain(store, folder, [&](const broker::KeptChain& kept) -> absl::Status {
+        CAIRN_ASSIGN_OR_RETURN(const Bases bases, FindKeptBases(store, folder, kept.start.offset));
+        plans.clear();
+        for (auto base = bases.begin(); base != bases.end(); ++base) {
+          const bool replaced_nothing = base == bases.begin() && kept.start.follows_base;
+          if (replaced_nothing || base->as_of_ms < since_ms) continue;
+          CAIRN_ASSIGN_OR_RETURN(ChainPlan plan,
+                                 PlanKeptChain(store, folder, kept, bases, base, std::nullopt));
+          plans.push_back(std::move(plan));
+        }
+        return absl::OkStatus();
+      }));
+  std::ranges::reverse(plans);
+  return plans;
 }
 
 }  // namespace cairn::backup

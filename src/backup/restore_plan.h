@@ -43,4 +43,10 @@ struct ChainPlan {
 absl::StatusOr<ChainPlan> PlanChain(env::ObjectStore& store, const std::string& folder,
                                     std::optional<int64_t> until_ms);
 
+// The earlier copies of a compacted partition that a base has replaced since that time, newest
+// first. They have the records that compaction has removed since. Errors: as PlanChain.
+absl::StatusOr<std::vector<ChainPlan>> PlanReplacedCopies(env::ObjectStore& store,
+                                                          const std::string& folder,
+                                                          int64_t since_ms);
+
 }  // namespace cairn::backup

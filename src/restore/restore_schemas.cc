@@ -86,7 +86,13 @@ class SchemaRestore {
   }
 
  private:
-  enum class State : uint8_t { kNotCopied, kCopied, kToMerge };  // of _schemas
+  // Of _schemas.
+  enum class State : uint8_t {
+    kNotCopied,
+    kCopied,
+    kCut,  // copied up to --at; a record with an earlier timestamp may need a later schema
+    kToMerge,
+  };
 
   absl::Status CopyTopic() {
     const auto topic = std::ranges::find(work_.topics, broker::kSchemasTopic, &TopicWork::name);
@@ -106,8 +112,7 @@ class SchemaRestore {
         partitions[i]->written = alone.partitions[i].written;
       work_.notes.insert(work_.notes.end(), alone.notes.begin(), alone.notes.end());
       topic->how = TopicWork::How::kThere;
-      CAIRN_ASSIGN_OR_RETURN(const bool may_lack_schemas, HasLaterRecords(*partitions.front()));
-      if (may_lack_schemas) state_ = State::kNotCopied;
+      CAIRN_ASSIGN_OR_RETURN(state_, StateOfCopy(*partitions.front()));
       return absl::OkStatus();
     }
     not_copied_ = alone.findings.front();
@@ -119,25 +124,26 @@ class SchemaRestore {
     return absl::OkStatus();
   }
 
-  // Whether cairn's registry has written more than the source has. It may have deleted schemas.
-  absl::StatusOr<bool> HasLaterRecords(const PartitionWork& partition) {
+  absl::StatusOr<State> StateOfCopy(const PartitionWork& partition) {
     const backup::RestoreTarget& place = partition.target;
     CAIRN_ASSIGN_OR_RETURN(const TopicInfo here, target_.DescribeTopic(place.topic));
-    if (!broker::HasRegistryConfig({.kept = here.settings.kafka_configs})) return false;
+    if (!broker::HasRegistryConfig({.kept = here.settings.kafka_configs})) {
+      if (choice_.until_ms) {
+        work_.warnings.emplace_back(
+            "another registry writes _schemas, so the schemas that it registered after --at are "
+            "not restored, even if records with earlier timestamps use them");
+      }
+      return State::kCopied;
+    }
+    if (choice_.until_ms) return State::kCut;
+
+    // If the registry has written more than the source has, it may have deleted schemas.
     CAIRN_ASSIGN_OR_RETURN(const auto range,
                            target_.OpenPartition(place.topic, place.partition)->Describe());
-    return range.high_watermark > partition.chain.end_offset;
+    return range.high_watermark > partition.chain.end_offset ? State::kNotCopied : State::kCopied;
   }
 
-  // With --at, too, it reads all records: a later ID must stay reserved.
-  absl::Status ReadTopic(const archive::ArchivedTopic& topic, StoredRegistry& registry) {
-    CAIRN_ASSIGN_OR_RETURN(
-        const backup::ChainPlan chain,
-        backup::PlanChain(store_,
-                          archive::ChainFolder(work_.cluster, topic.folder(), PartitionId(0)),
-                          std::nullopt));
-    if (chain.may_lack_keys || chain.objects.empty())
-      work_.warnings.emplace_back("the stored copy of _schemas may be incomplete");
+  absl::Status ReadChain(const backup::ChainPlan& chain, StoredRegistry& registry) {
     for (size_t i = 0; i < chain.objects.size(); ++i) {
       CAIRN_ASSIGN_OR_RETURN(const std::string content,
                              env::GetObject(store_, chain.objects[i].name));
@@ -153,8 +159,6 @@ class SchemaRestore {
       if (!status.ok())
         return absl::DataLossError(base::StrCat(chain.objects[i].name, ": ", status.message()));
     }
-    if (const std::string problem = registry.current.Problem(); !problem.empty())
-      work_.warnings.push_back(problem);
     return absl::OkStatus();
   }
 
@@ -178,27 +182,53 @@ class SchemaRestore {
     if (topic == nullptr && kind == StoreKind::kBackup) Warn(ids, "the backup does not have them");
     if (topic == nullptr) return absl::OkStatus();
 
-    StoredRegistry registry(LastWriteOfDeletedMs(ids));
-    if (absl::Status read = ReadTopic(*topic, registry); !read.ok()) {
-      if (!absl::IsDataLoss(read)) return read;
-      Refuse(ids, read);
-      return absl::OkStatus();
-    }
+    const absl::Status status =
+        BringFromChain(archive::ChainFolder(work_.cluster, topic->folder(), PartitionId(0)), ids);
+    if (!absl::IsDataLoss(status)) return status;
+    Refuse(ids, status);
+    return absl::OkStatus();
+  }
+
+  // With --at, too, it reads all records: a later ID must stay reserved.
+  absl::Status BringFromChain(const std::string& folder, const std::set<std::string>& ids) {
+    CAIRN_ASSIGN_OR_RETURN(const auto chain, backup::PlanChain(store_, folder, std::nullopt));
+    if (chain.may_lack_keys || chain.objects.empty())
+      work_.warnings.emplace_back("the stored copy of _schemas may be incomplete");
+    const int64_t deleted_ms = LastWriteOfDeletedMs(ids);
+    StoredRegistry registry(deleted_ms);
+    CAIRN_RETURN_IF_ERROR(ReadChain(chain, registry));
+    if (const std::string problem = registry.current.Problem(); !problem.empty())
+      work_.warnings.push_back(problem);
 
     const schemas::Bundle current = BundleOf(registry.current);
     CAIRN_RETURN_IF_ERROR(Bring(current, ids,
                                 state_ == State::kToMerge ? schemas::SubjectScope::kAll
                                                           : schemas::SubjectScope::kOfTopics));
-    if (registry.undeleted_keys.empty()) return absl::OkStatus();
+    if (deleted_ms == INT64_MAX) return absl::OkStatus();
+    if (!registry.undeleted_keys.empty())
+      CAIRN_RETURN_IF_ERROR(BringForDeleted(registry.undeleted, current.last_id, ids));
 
+    CAIRN_ASSIGN_OR_RETURN(const auto replaced,
+                           backup::PlanReplacedCopies(store_, folder, deleted_ms));
+    for (const backup::ChainPlan& copy : replaced) {
+      StoredRegistry earlier(deleted_ms);
+      CAIRN_RETURN_IF_ERROR(ReadChain(copy, earlier));
+      CAIRN_RETURN_IF_ERROR(BringForDeleted(earlier.undeleted, current.last_id, ids));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status BringForDeleted(const schemas::SchemaTable& table, int32_t last_id,
+                               const std::set<std::string>& ids) {
     std::set<std::string> deleted_ids;
     for (const size_t i : IndexesOf(ids)) {
       const TopicWork& one = work_.topics[i];
       if (one.was_deleted && !one.refused) deleted_ids.insert(one.archived.id.ToString());
     }
-    schemas::Bundle undeleted = BundleOf(registry.undeleted);
-    undeleted.last_id = current.last_id;
-    return Bring(undeleted, deleted_ids, schemas::SubjectScope::kOfTopics);
+
+    schemas::Bundle bundle = BundleOf(table);
+    bundle.last_id = last_id;
+    return Bring(bundle, deleted_ids, schemas::SubjectScope::kOfTopics);
   }
 
   absl::Status Bring(const schemas::Bundle& bundle, const std::set<std::string>& ids,
@@ -215,7 +245,7 @@ class SchemaRestore {
     schemas::Transfer transfer(target_.Registry(),
                                {.mode = schemas::TransferOptions::Mode::kMerge,
                                 .id_gap = is_same_cluster ? 0 : broker::kSchemaIdGap,
-                                .is_own_past = is_same_cluster});
+                                .keeps_latest = is_same_cluster || state_ == State::kCut});
     const auto verdicts = transfer.RunFor(bundle, topics, scope);
     if (!verdicts.ok()) {
       if (!absl::IsUnimplemented(verdicts.status()))

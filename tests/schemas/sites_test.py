@@ -1,8 +1,11 @@
 """An ID names one schema across backups, the archive, the mirror and an import."""
 
+import itertools
 import json
 import shutil
+import time
 import unittest
+from datetime import UTC, datetime
 
 from access import registry_settings
 from harness import Cairn, wait_until
@@ -180,6 +183,68 @@ class SitesTest(LabCase):
 
         succeed(site.ports[0], "DELETE", "/subjects/orders-value")
         self.assertIn("orders-value stays deleted", site.json(*restore, "second-copy")["warnings"][0])
+
+    def test_a_restore_to_a_time_brings_the_later_schema_of_an_earlier_timestamp(self):
+        lost, backup = self.site("timed"), str(self.lab.directory / "timed-backup")
+        latest = succeed(lost.ports[0], "GET", "/subjects/orders-value/versions/latest")
+        moment_ms = time.time_ns() // 1_000_000 + 1
+        wait_until(lambda: time.time_ns() // 1_000_000 > moment_ms, "the moment has passed")
+        late = json.loads(line_with(register(lost.ports[0], "orders-value", avro("late"))))
+        lost.run("produce", "orders", "--jsonl", stdin=json.dumps(late | {"timestamp": moment_ms}))
+        lost.run("backup", backup)
+
+        restored = Cairn(self.lab, "earlier")
+        moment = datetime.fromtimestamp(moment_ms / 1000, UTC).isoformat(timespec="milliseconds")
+        for _ in range(2):
+            restored.run("restore", "--from", backup, "--at", moment)
+        self.assertEqual(restored.run("consume", "orders", "--decode"), 'old\n{"n":21}\n{"n":21}\n')
+        self.assertEqual(succeed(restored.ports[0], "GET", "/subjects/orders-value/versions/latest"), latest)
+
+    def test_a_restore_finds_a_deleted_schema_in_a_replaced_copy_of_the_registry(self):
+        site, backup = self.site("compacting"), self.lab.directory / "replaced"
+        eager = ("delete.retention.ms=1", "segment.ms=100", "min.cleanable.dirty.ratio=0", "max.compaction.lag.ms=100")
+        site.run("topic", "alter", "_schemas", *(f"--config={one}" for one in eager))
+        site.run("backup", str(backup))
+        before = site.run("consume", "orders", "--decode")
+        site.run("topic", "delete", "orders", "--yes")
+        for query in ("", "?permanent=true"):
+            succeed(site.ports[0], "DELETE", "/subjects/orders-value" + query)
+        numbers = itertools.count()
+
+        def is_compacted():
+            register(site.ports[0], "other", avro(str(next(numbers))))
+            return "orders-value" not in site.run("consume", "_schemas", "--format", "json")
+
+        wait_until(is_compacted, "the tombstones of the subject have expired")
+        site.run("backup", str(backup))
+        site.run("restore", "--from", str(backup), "--topic", "orders")
+        self.assertEqual(site.run("consume", "orders", "--decode"), before)
+
+    def test_a_mirror_of_some_topics_follows_deletions_in_their_subjects(self):
+        source, standby = self.site("correcting"), Cairn(self.lab, "corrected")
+        once = ("mirror", "run", "--once", "--from", source.address, "orders")
+        evolve(source, "bad")
+        standby.run(*once)
+        succeed(source.ports[0], "DELETE", "/subjects/orders-value/versions/2")
+        standby.fails("mirror", "verify", "orders", saying="updates of orders-value: the active IDs")
+        succeed(source.ports[0], "DELETE", "/subjects/orders-value/versions/2?permanent=true")
+        good = evolve(source, "good")
+
+        standby.run(*once)
+        standby.run("mirror", "verify", "orders")
+        standby.run("mirror", "promote", "orders", "--quiet-ms", "100")
+        standby.run("produce", "orders", "--jsonl", stdin=line_with(good))
+        self.assertEqual(succeed(standby.ports[0], "GET", "/subjects/orders-value/versions/latest")["id"], good)
+        self.assertEqual(standby.run("consume", "orders", "--decode"), "old\n" + '{"n":21}\n' * 4)
+
+    def test_a_schema_is_archived_without_waiting_for_more_records(self):
+        archive = self.lab.directory / "slow-archive"
+        archive.mkdir()
+        site = self.site("prompt", "--archive-url", f"file://{archive}")
+        for count, doc in enumerate("ab", start=2):
+            evolve(site, doc)
+            archived = rf"_schemas/0 +offsets \[0, {count}\)"
+            site.run_until_ok("restore", "--from", str(archive), "--dry-run", saying=archived)
 
     def test_the_topic_of_the_schemas_can_be_mirrored_after_another_topic(self):
         source = self.site("named")

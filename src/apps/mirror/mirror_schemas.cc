@@ -15,8 +15,8 @@ namespace {
 constexpr int64_t kSchemaRetryMs = 60'000;
 constexpr std::string_view kWithoutSchemasAdvice = "; --without-schemas copies the records anyway";
 constexpr std::string_view kMergedWarning =
-    "_schemas: is merged into this cluster's own registry, so deletions and changed levels are not "
-    "copied";
+    "_schemas: is merged into this cluster's own registry, so changed levels are not copied, nor "
+    "are deletions in subjects without a mirror topic";
 
 }  // namespace
 
@@ -26,9 +26,10 @@ MirrorSchemas::MirrorSchemas(const mirror::Context& context, const SourceFlags& 
       options_(std::move(options)),
       registry_(context.target.client().options()),
       source_(flags, context.source),
-      importer_(registry_.Poster(),
-                {.mode = schemas::TransferOptions::Mode::kMerge, .id_gap = broker::kSchemaIdGap}),
-      comparer_(registry_.Poster(), {}) {}
+      importer_(registry_.Poster(), {.mode = schemas::TransferOptions::Mode::kMerge,
+                                     .id_gap = broker::kSchemaIdGap,
+                                     .follows_deletions = true}),
+      comparer_(registry_.Poster(), {.follows_deletions = true}) {}
 
 absl::StatusOr<schemas::TopicVerdicts> MirrorSchemas::Round(
     const Topics& topics, const std::vector<broker::TopicInfo>& local) {

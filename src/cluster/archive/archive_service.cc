@@ -7,6 +7,7 @@
 #include "base/gather.h"
 #include "base/strings.h"
 #include "broker/producer_trail.h"
+#include "broker/schema_topic.h"
 #include "cluster/archive/archive_folder.h"
 #include "cluster/node/node.h"
 #include "cluster/plan/commands/features.h"
@@ -272,13 +273,15 @@ ArchiveService::Work ArchiveService::MakeWork(
       .list_topic = [registrar = registrar_.get(), id = spec.topic.id](TopicRegistrar::Done done) {
         registrar->Register(id, std::move(done));
       }};
+  // A record without its schema is unreadable, so the schemas must not arrive later.
+  const int64_t delay_ms = spec.topic.name == broker::kSchemasTopic ? 0 : dependencies_.delay_ms;
   const archive::Archiver::Options chain{.chain = {.cluster = cluster,
                                                    .topic = spec.topic.name,
                                                    .topic_id = spec.topic.id,
                                                    .partition = spec.partition},
                                          .folder = folder,
                                          .node = dependencies_.node->id(),
-                                         .delay_ms = dependencies_.delay_ms};
+                                         .delay_ms = delay_ms};
 
   const auto& duties = dependencies_.node->duties();
   const std::string subject =

@@ -49,6 +49,24 @@ bool HaveSameMeaning(Call& call, const Schema& stored, const Schema& foreign) {
   return ours.ok() && theirs.ok() && (*ours)->Identity() == (*theirs)->Identity();
 }
 
+// A GUID covers the names of the references but not their contents, which a permanent deletion can
+// change.
+bool IsGuidTaken(Call& call, const Schema& foreign) {
+  const base::SchemaTag tag{.size_bytes = base::SchemaTag::kGuidBytes, .guid = foreign.guid};
+  const StoredSchema* const holder = call.table.Find(tag);
+  return holder != nullptr && !foreign.references.empty() &&
+         !HaveSameMeaning(call, *holder, foreign);
+}
+
+nlohmann::json ListVersions(const Subject* subject) {
+  nlohmann::json versions = nlohmann::json::array();
+  if (subject == nullptr) return versions;
+  for (const Version& one : subject->versions) {
+    versions.push_back({{"version", one.number}, {"id", one.id}, {"deleted", one.deleted}});
+  }
+  return versions;
+}
+
 nlohmann::json StateOfForeign(Call& call, const ForeignVersion& foreign) {
   const std::string& subject = call.request.subject;
   const bool sees_all = call.guard.May(operations::kAdministerSchemas, "");
@@ -57,11 +75,10 @@ nlohmann::json StateOfForeign(Call& call, const ForeignVersion& foreign) {
     const Version* const holder = VersionAt(call.table, subject, foreign.version.number);
     const Subject* const known = call.table.FindSubject(subject);
     state["subjectExists"] = known != nullptr;
-    if (known != nullptr && std::ranges::all_of(known->versions, &Version::deleted)) {
-      state["subjectDeleted"] = true;
-    }
     state["versionTaken"] = holder != nullptr && holder->id != foreign.version.id;
+    if (call.request.Flag("versions")) state["versions"] = ListVersions(known);
   }
+  if (sees_all && IsGuidTaken(call, foreign.schema)) state["guidTaken"] = true;
   const StoredSchema* const stored = call.table.Find(foreign.version.id);
   if (stored == nullptr) return state;
   const auto rank = [&](const auto& use) {
@@ -87,6 +104,8 @@ Reply StoreForeign(Call& call, const nlohmann::json& body) {
   const nlohmann::json state = StateOfForeign(call, foreign);
   const StoredSchema* const stored = call.table.Find(version.id);
   if (stored != nullptr && state["state"] != "present") return JsonReply(state);
+  // The records here keep their meaning.
+  if (state.contains("guidTaken")) foreign.schema.guid = GuidOf(foreign.schema);
   const Schema& schema = stored != nullptr ? static_cast<const Schema&>(*stored) : foreign.schema;
   const Version* const holder = VersionAt(call.table, name, version.number);
   if (holder != nullptr && holder->id == version.id) {
@@ -113,6 +132,28 @@ Reply StoreForeign(Call& call, const nlohmann::json& body) {
   return JsonReply({{"state", "present"}, {"subject", name}, {"version", version.number}});
 }
 
+// Activates or soft-deletes a version whose schema the registry has.
+Reply SetVersionState(Call& call, const nlohmann::json& body) {
+  const Version version{.number = Int32Of(Member(body, "version")).value_or(0),
+                        .id = Int32Of(Member(body, "id")).value_or(-1),
+                        .deleted = body["active"] != true};
+  const StoredSchema* const stored = call.table.Find(version.id);
+  if (call.request.subject.empty() || version.number < 1 || stored == nullptr) {
+    return ApiError(ApiCode::kBadRequest,
+                    R"("active" needs a subject, a "version" and a known "id")");
+  }
+
+  const Version* const holder = VersionAt(call.table, call.request.subject, version.number);
+  if (holder == nullptr) {
+    CAIRN_RETURN_IF_ERROR(call.CheckRoom(*stored));
+  } else if (holder->id != version.id) {
+    return ApiError(ApiCode::kInvalidVersion, "Version ", version.number, " of ",
+                    Quoted(call.request.subject), " already has the ID ", holder->id);
+  }
+  call.PutVersion(version, *stored);
+  return "{}";
+}
+
 }  // namespace
 
 Reply CompareForeign(Call& call) {
@@ -124,6 +165,7 @@ Reply CompareForeign(Call& call) {
 Reply ImportForeign(Call& call) {
   const std::string& subject = call.request.subject;
   CAIRN_ASSIGN_OR_RETURN(const nlohmann::json body, call.Body());
+  if (body.contains("active")) return SetVersionState(call, body);
   if (body.contains("maxId")) {
     const int32_t id = Int32Of(body["maxId"]).value_or(INT32_MAX);
     if (id == INT32_MAX)

@@ -66,6 +66,23 @@ bool Bundle::HasSubject(const std::string& subject) const {
   return first != versions.end() && first->first.first == subject;
 }
 
+std::set<std::string> Bundle::SubjectsOf(const std::string& topic) const {
+  std::set<std::string> subjects;
+  for (const auto& [subject, number] : OfTopic(topic)) {
+    if (IsSubjectOfTopic(subject, topic)) subjects.insert(subject);
+  }
+  return subjects;
+}
+
+std::vector<Version> Bundle::VersionsOf(const std::string& subject) const {
+  std::vector<Version> found;
+  for (auto at = versions.lower_bound({subject, 0});
+       at != versions.end() && at->first.first == subject; ++at) {
+    found.push_back({at->first.second, at->second.id, at->second.deleted});
+  }
+  return found;
+}
+
 bool IsSubjectOfTopic(std::string_view subject, std::string_view topic) {
   if (IsInContext(subject)) subject.remove_prefix(subject.find(':', 1) + 1);
   // The name of a record has no hyphen.

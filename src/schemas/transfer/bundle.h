@@ -36,7 +36,11 @@ struct Bundle {
   VersionKeys OfTopic(const std::string& topic) const;
   // The subjects that may be record names, which any topic can use.
   VersionKeys OfRecordNames() const;
+
   bool HasSubject(const std::string& subject) const;
+  // The subjects of OfTopic, without those that they only refer to.
+  std::set<std::string> SubjectsOf(const std::string& topic) const;
+  std::vector<Version> VersionsOf(const std::string& subject) const;  // ascending
 };
 
 bool IsSubjectOfTopic(std::string_view subject, std::string_view topic);

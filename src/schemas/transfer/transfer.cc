@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "base/json.h"
 #include "base/status_macros.h"
 #include "decoding/registry_http.h"
 #include "schemas/api/references.h"
@@ -23,6 +24,46 @@ absl::Status WorstFailure(const TransferFailures& failures, const VersionKeys& k
     worst.Update(failure->second);
   }
   return worst;
+}
+
+std::vector<int32_t> ActiveIds(const std::vector<Version>& versions) {
+  std::vector<int32_t> ids;
+  for (const Version& version : versions) {
+    if (!version.deleted) ids.push_back(version.id);
+  }
+  return ids;
+}
+
+std::string ListIds(const std::vector<int32_t>& ids) { return base::DumpJson(Json(ids)); }
+
+// The versions to write so that `ids` are the active ones, in that order. Activations come first,
+// so that producers are accepted throughout.
+std::vector<Version> ChangesToActivate(const std::vector<Version>& versions,
+                                       const std::vector<int32_t>& ids) {
+  std::vector<Version> changes;
+  std::set<int32_t> kept;
+  int64_t next_number = int64_t{versions.back().number} + 1;
+  auto rest = versions.begin();
+  for (const int32_t id : ids) {
+    auto found = std::find_if(rest, versions.end(),
+                              [id](const Version& one) { return one.id == id && !one.deleted; });
+    if (found == versions.end()) found = std::ranges::find(rest, versions.end(), id, &Version::id);
+    if (found == versions.end()) {
+      // The node rejects a number that has wrapped around.
+      changes.push_back({.number = static_cast<int32_t>(next_number++), .id = id});
+      rest = found;
+      continue;
+    }
+    if (found->deleted) changes.push_back({.number = found->number, .id = id});
+    kept.insert(found->number);
+    rest = found + 1;
+  }
+
+  for (const Version& one : versions) {
+    if (one.deleted || kept.contains(one.number)) continue;
+    changes.push_back({.number = one.number, .id = one.id, .deleted = true});
+  }
+  return changes;
 }
 
 }  // namespace
@@ -112,6 +153,7 @@ absl::StatusOr<VersionKey> Transfer::Bring(const Bundle& bundle, const VersionKe
   const auto is = [&state](const char* name) { return Member(state, "state") == name; };
   existed_.try_emplace(key.first, Member(state, "subjectExists") == true);
   if (Member(state, "versionTaken") == true) diverged_.insert(key.first);
+  if (Member(state, "guidTaken") == true) taken_guids_.insert(key);
   if (has_references && (is("missing") || is("present")) &&
       options_.mode != TransferMode::kCompare && refusal_.ok()) {
     auto stored = Store(bundle, key, std::move(body), state);
@@ -145,7 +187,7 @@ absl::StatusOr<Json> Transfer::Store(const Bundle& bundle, const VersionKey& key
   const bool is_in_subject = Member(state, "subject") == subject;
   const bool is_in_place = is_in_subject && Member(state, "version") == key.second;
   const bool has_own_history =
-      diverged_.contains(subject) || (options_.is_own_past && existed_.at(subject));
+      diverged_.contains(subject) || (options_.keeps_latest && existed_.at(subject));
   const bool is_diverged = !replaces && has_own_history;
   if (is_present && (is_aside || (is_diverged && is_in_subject) ||
                      (is_in_place && !(replaces && body.contains("deleted"))))) {
@@ -166,16 +208,53 @@ absl::StatusOr<Json> Transfer::Store(const Bundle& bundle, const VersionKey& key
   return stored;
 }
 
+absl::StatusOr<std::vector<Version>> Transfer::VersionsThere(const Bundle& bundle,
+                                                             const std::string& subject) const {
+  std::vector<Version> versions;
+  if (!bundle.HasSubject(subject)) return versions;
+
+  const auto& [key, entry] = *bundle.versions.lower_bound({subject, 0});
+  const Json body = WriteVersion(subject, {key.second, entry.id, entry.deleted}, entry.schema);
+  const std::string target = "/schemas/compare/" + decoding::EscapeSubject(subject);
+  CAIRN_ASSIGN_OR_RETURN(const Json state, Post(target + "?versions=true", body));
+  for (const Json& one : Member(state, "versions")) {
+    versions.push_back({.number = Int32Of(Member(one, "version")).value_or(0),
+                        .id = Int32Of(Member(one, "id")).value_or(-1),
+                        .deleted = Member(one, "deleted") == true});
+  }
+  return versions;
+}
+
 absl::StatusOr<bool> Transfer::IsDeletedThere(const Bundle& bundle,
                                               const std::string& subject) const {
-  const auto first = bundle.versions.lower_bound({subject, 0});
-  if (first == bundle.versions.end() || first->first.first != subject) return false;
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<Version> there, VersionsThere(bundle, subject));
+  return !there.empty() && ActiveIds(there).empty();
+}
 
-  const auto& [key, entry] = *first;
-  const Json body = WriteVersion(subject, {key.second, entry.id, entry.deleted}, entry.schema);
-  CAIRN_ASSIGN_OR_RETURN(const Json state,
-                         Post("/schemas/compare/" + decoding::EscapeSubject(subject), body));
-  return Member(state, "subjectDeleted") == true;
+absl::Status Transfer::FollowDeletions(const Bundle& bundle, const std::string& subject) {
+  const std::vector<int32_t> wanted = ActiveIds(bundle.VersionsOf(subject));
+  const auto followed = followed_.find(subject);
+  if (followed != followed_.end() && followed->second == wanted) return absl::OkStatus();
+
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<Version> there, VersionsThere(bundle, subject));
+  const std::vector<int32_t> active = ActiveIds(there);
+  const bool has_own_version =
+      std::ranges::any_of(active, [&](int32_t id) { return id > bundle.last_id; });
+  if (!there.empty() && !has_own_version && active != wanted) {
+    if (options_.mode == TransferMode::kCompare || !refusal_.ok()) {
+      return absl::FailedPreconditionError(base::StrCat("the active IDs are ", ListIds(active),
+                                                        " here, but ", ListIds(wanted),
+                                                        " at the source"));
+    }
+    for (const Version& change : ChangesToActivate(there, wanted)) {
+      const Json body = {
+          {"version", change.number}, {"id", change.id}, {"active", !change.deleted}};
+      CAIRN_RETURN_IF_ERROR(
+          Post("/schemas/import/" + decoding::EscapeSubject(subject), body).status());
+    }
+  }
+  followed_[subject] = wanted;
+  return absl::OkStatus();
 }
 
 absl::StatusOr<TopicVerdicts> Transfer::RunFor(const Bundle& bundle,
@@ -204,7 +283,20 @@ absl::StatusOr<TopicVerdicts> Transfer::RunFor(const Bundle& bundle,
       if (IsSubjectOfTopic(subject, topic.name))
         worst.Update(absl::FailedPreconditionError(base::StrCat(subject, ": ", why)));
     }
+    for (const std::string& subject : bundle.SubjectsOf(topic.name)) {
+      if (!options_.follows_deletions || !worst.ok()) break;
+      const absl::Status followed = FollowDeletions(bundle, subject);
+      if (followed.ok()) continue;
+      if (!absl::IsFailedPrecondition(followed)) return followed;
+      worst = absl::FailedPreconditionError(
+          base::StrCat("updates of ", subject, ": ", followed.message()));
+    }
     if (!worst.ok()) verdicts.topics[topic.name] = std::move(worst);
+  }
+  for (const auto& [subject, number] : taken_guids_) {
+    verdicts.others.push_back(base::StrCat(subject, " version ", number,
+                                           ": its GUID names another schema here, so records "
+                                           "with that GUID in a header are decoded wrongly"));
   }
   for (const auto& [key, why] : others) verdicts.others.emplace_back(why.message());
   return verdicts;

@@ -30,9 +30,12 @@ struct TransferOptions {
   Mode mode = Mode::kCompare;
   std::string suffix = {};
   int32_t id_gap = 0;  // further IDs to reserve, which the source may have handed out since
-  // The source is the destination's own past, so a version that a subject lacks was deleted. It is
-  // added as soft-deleted.
-  bool is_own_past = false;
+  // The destination's subjects are as they should be, so a version that one lacks is added as
+  // soft-deleted.
+  bool keeps_latest = false;
+  // The subjects of the topics get the source's active versions. A subject is left alone if it has
+  // an active version that the destination registered itself.
+  bool follows_deletions = false;
 };
 
 // Why versions are not at the destination: ALREADY_EXISTS if their ID names, or may name, another
@@ -50,7 +53,7 @@ enum class SubjectScope : uint8_t { kOfTopics, kAll };
 struct TopicVerdicts {
   // The worst failure of each topic that has one, with the codes of TransferFailures.
   std::map<std::string, absl::Status> topics;
-  std::vector<std::string> others;  // failures that concern no known topic
+  std::vector<std::string> others;  // failures that concern no known topic, and taken GUIDs
 };
 
 class Transfer {
@@ -88,6 +91,11 @@ class Transfer {
   absl::StatusOr<VersionKey> Bring(const Bundle& bundle, const VersionKey& key);
   absl::StatusOr<nlohmann::json> Store(const Bundle& bundle, const VersionKey& key,
                                        nlohmann::json body, const nlohmann::json& state);
+  // Empty for a node before 0.8, and if the user may not read the subject.
+  absl::StatusOr<std::vector<Version>> VersionsThere(const Bundle& bundle,
+                                                     const std::string& subject) const;
+  // Errors: FAILED_PRECONDITION if the active versions still differ; those of `post`.
+  absl::Status FollowDeletions(const Bundle& bundle, const std::string& subject);
 
   const RegistryPost post_;
   const TransferOptions options_;
@@ -97,6 +105,8 @@ class Transfer {
   std::map<VersionKey, Arrived> arrived_;
   std::map<std::string, bool> existed_;  // whether the destination had the subject at first
   std::set<std::string> diverged_;       // subjects with another history at the destination
+  VersionKeys taken_guids_;              // their GUIDs name other schemas at the destination
+  std::map<std::string, std::vector<int32_t>> followed_;  // the active IDs that a subject has got
 };
 
 }  // namespace cairn::schemas

@@ -124,6 +124,61 @@ TEST_F(SchemaTransferTest, ASubjectWithAnotherHistoryKeepsItsLatestVersion) {
   EXPECT_EQ(new_.table_->versions(), 3U);
 }
 
+TEST_F(SchemaTransferTest, AFollowedSubjectHasTheActiveVersionsOfItsSource) {
+  const auto follow = [this](Mode mode) {
+    return To(new_, {.mode = mode, .id_gap = 100, .follows_deletions = true})
+        .RunFor(BundleOf(*old_.table_), {{"t"}}, SubjectScope::kOfTopics)
+        .value()
+        .topics;
+  };
+  const auto active_ids = [](TestRegistry& site) {
+    std::vector<int> ids;
+    for (const Json& version : site.Ask("GET", "/schemas")) ids.push_back(version["id"]);
+    return ids;
+  };
+  const auto expect_follows = [&] {
+    EXPECT_THAT(follow(Mode::kCompare), ElementsAre(testing::Key("t")));
+    EXPECT_THAT(follow(Mode::kMerge), IsEmpty());
+    EXPECT_THAT(follow(Mode::kCompare), IsEmpty());
+    EXPECT_EQ(active_ids(new_), active_ids(old_));
+  };
+  old_.Ask("PUT", "/config", {{"compatibility", "NONE"}});
+  old_.Add("t-value", Enum("A"));
+  old_.Add("t-value", Enum("BAD"));
+  expect_follows();
+  old_.Ask("DELETE", "/subjects/t-value/versions/2");
+  expect_follows();
+  old_.Ask("DELETE", "/subjects/t-value/versions/2?permanent=true");
+  old_.Add("t-value", Enum("AB"));
+  expect_follows();
+  old_.Ask("DELETE", "/subjects/t-value/versions/1");
+  old_.Add("t-value", Enum("A"));
+  expect_follows();
+  EXPECT_NE(new_.table_->Find(2), nullptr) << "copied records may have the deleted ID";
+
+  new_.Ask("PUT", "/config", {{"compatibility", "NONE"}});
+  const int own = new_.Add("t-value", Enum("OWN"));
+  EXPECT_THAT(follow(Mode::kMerge), IsEmpty());
+  EXPECT_EQ(active_ids(new_).back(), own);
+}
+
+TEST_F(SchemaTransferTest, AnImportDoesNotChangeWhatAGuidNames) {
+  old_.Store("e", 1, 1, Enum("A"));
+  old_.Store("t-value", 1, 2, Referring("e"));
+  new_.Store("e", 1, 3, Enum("B"));
+  new_.Store("t-value", 1, 4, Referring("e"));
+  const base::SchemaTag tag{.size_bytes = base::SchemaTag::kGuidBytes,
+                            .guid = new_.table_->Find(4)->guid};
+  ASSERT_EQ(old_.table_->Find(2)->guid, tag.guid);
+
+  const TopicVerdicts verdicts = Merge({{"t"}});
+  EXPECT_THAT(verdicts.topics, IsEmpty());
+  EXPECT_THAT(verdicts.others, ElementsAre(HasSubstr("t-value version 1: its GUID names another")));
+  new_.CompactAndReload();
+  EXPECT_EQ(new_.table_->Find(tag)->id, 4);
+  EXPECT_NE(new_.table_->Find(2), nullptr);
+}
+
 TEST_F(SchemaTransferTest, ATeamOnlyComparesAndLearnsNothingOfOtherSchemas) {
   for (const std::string name : {"A", "B", "C"}) old_.Add("shop" + name + "-value", Enum(name));
   new_.Store("shopA-value", 1, 1, {{"schema", " " + TextOf(Enum("A")["schema"])}});
