@@ -17,7 +17,7 @@ cairn_layer(security EXCEPTIONS
   SOURCES src/security/identity_error.cc src/security/tls/distinguished_name.cc src/security/tls/openssl.cc
           src/security/tls/certificate_chain.cc src/security/tls/peer_certificate.cc src/security/tls/refusal.cc
           src/security/open_connections.cc src/security/tls/tls_connection.cc
-          src/security/tls/revocation_lists.cc src/security/tls/tls_context.cc
+          src/security/tls/revocation_lists.cc src/security/tls/tls_context.cc src/security/tls/trust_anchors.cc
   DEPENDS cairn::env OpenSSL::SSL OpenSSL::Crypto)
 add_subdirectory(api)
 add_subdirectory(src/client)
