@@ -378,7 +378,9 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
     request.address = connection_->peer_address();
     request.activity = activity_;
     if (!shared_->ShowsPassword(request)) return then(std::move(request));
-    state_ = State::kAnswering;  // the request's timer goes on: it bounds the wait
+    state_ = State::kAnswering;
+    // A failed login is delayed, and the connection may have been idle for most of its time.
+    StartTimer(shared_->limits.wait_timeout_ns);
     shared_->log_in(std::move(request), [weak = weak_from_this(), shared = shared_,
                                          then = std::move(then)](absl::StatusOr<Request> known) {
       shared->executor.Post([weak, then, known = std::move(known)] {

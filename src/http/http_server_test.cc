@@ -24,7 +24,8 @@ using testing::StartsWith;
 // An HttpServer on a port of its own, without the multiplexer.
 class HttpServerTest : public testing::Test {
  protected:
-  void StartServer(HttpLimits limits = {.linger_ns = 50'000'000}) {
+  void StartServer(HttpLimits limits = {.linger_ns = 50'000'000},
+                   HttpServer::LogIn log_in = nullptr) {
     RouteTable routes;
     routes.Add("GET", "/hello", [](const Request& request) {
       return Response{.body = "hello " + request.query + "\n"};
@@ -44,10 +45,12 @@ class HttpServerTest : public testing::Test {
       return [this] { abandoned_.set_value(); };
     });
     server_ = std::make_unique<HttpServer>(
-        loop_, std::move(routes), limits, [this](std::string_view peer, std::string_view why) {
+        loop_, std::move(routes), limits,
+        [this](std::string_view peer, std::string_view why) {
           EXPECT_THAT(std::string(peer), StartsWith("127.0.0.1:"));
           refused_ += std::string(why) + "\n";
-        });
+        },
+        std::move(log_in));
     auto listener = loop_.Listen("127.0.0.1:0");
     ASSERT_TRUE(listener.ok()) << listener.status();
     listener_ = *std::move(listener);
@@ -319,6 +322,18 @@ TEST_F(HttpServerTest, ClosesAConnectionWhoseRequestDoesNotComeInTime) {
   RawClient client(address_);
   client.Send("GET /hel");
   EXPECT_EQ(client.ReceiveAll(), "");
+}
+
+TEST_F(HttpServerTest, ADelayedLoginOutlastsTheTimeOfAnIdleConnection) {
+  constexpr int64_t kIdleNs = 1'000'000'000;
+  StartServer({.request_timeout_ns = kIdleNs}, [this](const Request& /*request*/, auto done) {
+    loop_.PostAfter(kIdleNs, [then = std::move(done)]() mutable {
+      then(absl::UnauthenticatedError("wrong password"));
+    });
+  });
+  RawClient client(address_);
+  client.Send("GET /hello HTTP/1.0\r\nAuthorization: Basic eDp5\r\n\r\n");
+  EXPECT_THAT(client.ReceiveAll(), HasSubstr(" 401 "));
 }
 
 TEST_F(HttpServerTest, AnswersBusyOverTheConnectionLimit) {
