@@ -241,6 +241,7 @@ class ConnectCall final : public ServerCall {
           base::StrCat("the request is not a valid ", descriptor_->input_type()->name(), ": ",
                        std::string_view(parsed.message().data(), parsed.message().size())));
     }
+    CAIRN_RETURN_IF_ERROR(CheckNoNullItems(body));
     using logapi::v1::ProduceRequest;
     if (auto* produce = google::protobuf::DynamicCastToGenerated<ProduceRequest>(message.get())) {
       CAIRN_RETURN_IF_ERROR(MarkNullValues(body, *produce));

@@ -110,6 +110,17 @@ TEST_F(SecureConnectTest, ACertificateSaysWhoCalls) {
   EXPECT_THAT(refused, HasSubstr("alice not permitted to produce"));
 }
 
+TEST_F(ConnectTest, ANullInAListIsRejected) {
+  for (const char* body : {R"({"records":[null]})", R"({"records":[{}, null, {}]})",
+                           R"({"record":{"headers":[ null ]}})"}) {
+    EXPECT_THAT(Ask(Post("Produce", "application/json", body)), HasSubstr("must not contain null"))
+        << body;
+  }
+  EXPECT_THAT(
+      Ask(Post("Produce", "application/json", R"({"record":{"headers":[{"name":"[null,null"}]}})")),
+      StartsWith("HTTP/1.1 200 "));
+}
+
 TEST_F(ConnectTest, OnlyAnExplicitNullOrTheFieldMakesATombstone) {
   EXPECT_THAT(Ask(Post("Produce", "application/json",
                        R"({records:[{"value": null}, {}, {"value":""}, {"tombstone":true},

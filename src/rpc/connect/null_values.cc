@@ -14,11 +14,11 @@ namespace {
 using google::protobuf::Struct;
 using google::protobuf::Value;
 
-// This spares most requests a second parse. Base64 may contain the word, but no colon.
-bool MayHaveNullMember(std::string_view json) {
+// This spares most requests a second parse. Base64 may contain the word, but no such sign.
+bool MayHaveNullAfter(std::string_view json, std::string_view signs) {
   for (size_t at = json.find("null"); at != json.npos; at = json.find("null", at + 1)) {
     const size_t before = json.substr(0, at).find_last_not_of(" \t\n\v\f\r");
-    if (before != json.npos && json[before] == ':') return true;
+    if (before != json.npos && signs.find(json[before]) != signs.npos) return true;
   }
   return false;
 }
@@ -42,10 +42,35 @@ absl::Status MarkIfNull(const Struct& written, logapi::v1::Record& record) {
   return absl::OkStatus();
 }
 
+// `name` is the member that has `value`.
+absl::Status CheckItems(const std::string& name, const Value& value) {
+  for (const auto& [inner_name, member] : value.struct_value().fields()) {
+    CAIRN_RETURN_IF_ERROR(CheckItems(inner_name, member));
+  }
+  for (const Value& item : value.list_value().values()) {
+    if (item.kind_case() == Value::kNullValue) {
+      return absl::InvalidArgumentError("the list \"" + name + "\" must not contain null");
+    }
+    CAIRN_RETURN_IF_ERROR(CheckItems(name, item));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
+absl::Status CheckNoNullItems(const std::string& json) {
+  if (!MayHaveNullAfter(json, "[,")) return absl::OkStatus();
+
+  Value document;
+  if (!google::protobuf::util::JsonStringToMessage(json, document.mutable_struct_value()).ok()) {
+    return absl::InvalidArgumentError(
+        "it is unclear whether a list of the request contains null; write each field only once");
+  }
+  return CheckItems("", document);
+}
+
 absl::Status MarkNullValues(const std::string& json, logapi::v1::ProduceRequest& request) {
-  if (!MayHaveNullMember(json)) return absl::OkStatus();
+  if (!MayHaveNullAfter(json, ":")) return absl::OkStatus();
 
   std::vector<logapi::v1::Record*> records;
   if (request.has_record()) records.push_back(request.mutable_record());

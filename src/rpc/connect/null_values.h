@@ -1,5 +1,4 @@
-// Reads `"value": null` in the JSON of a ProduceRequest as a tombstone. Protobuf's JSON mapping
-// takes null for an omitted field, which is an empty value (docs/adr/0099). Any thread.
+// The nulls in a request's JSON, which Protobuf's parser drops without a trace. Any thread.
 #pragma once
 
 #include <string>
@@ -9,6 +8,10 @@
 
 namespace cairn::rpc {
 
+// A list without its nulls may be empty, which often means "all". Errors: INVALID_ARGUMENT.
+absl::Status CheckNoNullItems(const std::string& json);
+
+// Reads `"value": null` as a tombstone, not as an empty value (docs/adr/0099).
 // `request` was parsed from `json`. Errors: INVALID_ARGUMENT if such a record also has
 // `"tombstone": false`, or if it is unclear to which record a null belongs.
 absl::Status MarkNullValues(const std::string& json, logapi::v1::ProduceRequest& request);
