@@ -125,6 +125,13 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
     const bool at_end = read.ok() && read->entries.empty();
     // The read always waits for records that are in the archive or on another node.
     if (at_end && (waits || read->from < read->high_watermark)) return AwaitRecords(read->from);
+    // The offset may come from another node, which was ahead of this one.
+    const bool is_beyond_end = absl::IsOutOfRange(read.status()) && from > place->high_watermark;
+    if (until_.at_end == ReadUntil::AtEnd::kConfirm && is_beyond_end && !end_proven_) {
+      end_proven_ = true;
+      end_confirmed_ = true;
+      return partition_.AwaitPlace(LogPlace::End(), EndIs::kProven, ThenAttempt());
+    }
     if (end_is_open && (at_end || absl::IsOutOfRange(read.status()))) {
       end_confirmed_ = true;
       return partition_.AwaitPlace(LogPlace::End(), EndIs::kKnown, ThenAttempt());
@@ -244,6 +251,7 @@ class PartitionRead : public std::enable_shared_from_this<PartitionRead> {
   std::optional<Offset> skipped_from_;
   FetchResult paused_read_;
   bool end_confirmed_ = false;
+  bool end_proven_ = false;
   bool found_records_ = false;  // It describes the last step.
 
   base::Mutex mutex_;

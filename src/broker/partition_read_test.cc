@@ -44,6 +44,7 @@ class ScriptedPartition final : public Partition,
     return knows_end ? absl::StatusOr<Offset>(end) : absl::UnavailableError("no leader has told");
   }
   void AwaitPlace(LogPlace, EndIs needed, Ready ready) override {
+    if (needed == EndIs::kProven) end = std::max(end, leaders_end);
     if (needed == EndIs::kAny || knows_end) return ready(absl::OkStatus());
     waiting = std::move(ready);
   }
@@ -54,6 +55,7 @@ class ScriptedPartition final : public Partition,
   Offset start{5};
   Offset here{5};
   Offset end{10};
+  Offset leaders_end;
   bool knows_end = true;
   Ready waiting;
 };
@@ -122,6 +124,14 @@ TEST_F(PartitionReadTest, AnEndThatNoLeaderHasToldIsNoAnswer) {
   partition_->end = Offset(12);
   Wake();
   EXPECT_EQ(FirstRead(), Offset(11));
+}
+
+TEST_F(PartitionReadTest, AnOffsetBeyondTheEndIsRejectedOnlyAfterTheLeaderWasAsked) {
+  partition_->leaders_end = Offset(12);
+  Read(LogPlace::At(Offset(11)), ReadUntil::AtEnd::kConfirm);
+  EXPECT_EQ(FirstRead(), Offset(11));
+  Read(LogPlace::At(Offset(13)), ReadUntil::AtEnd::kConfirm);
+  EXPECT_TRUE(result_ && absl::IsOutOfRange(result_->status()));
 }
 
 class ScriptedGate final : public ReadGate {

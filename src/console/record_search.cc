@@ -93,7 +93,11 @@ absl::Status RecordSearch::FindEnds(PartitionId number, Place& place) const {
   if (const auto earlier = query_.at.find(number); earlier != query_.at.end()) {
     start = broker::LogPlace::At(earlier->second);
   }
-  CAIRN_ASSIGN_OR_RETURN(const auto found, Read(place, start, 0, {.end = broker::EndIs::kKnown}));
+  CAIRN_ASSIGN_OR_RETURN(auto found, Read(place, start, 0, {.end = broker::EndIs::kKnown}));
+  // The position may come from another node, which was ahead of this one.
+  if (found.from > found.high_watermark) {
+    CAIRN_ASSIGN_OR_RETURN(found, Read(place, start, 0, {.end = broker::EndIs::kProven}));
+  }
   place.next = found.from;
   place.end = found.high_watermark;
   return absl::OkStatus();

@@ -140,6 +140,9 @@ void RecordsEndpoint::OnRead(const PollPtr& poll,
   const bool has_more = !fetched->entries.empty() && !writer.full() &&
                         writer.next() < fetched->high_watermark && poll->read_bytes < kMaxReadBytes;
   const auto next = broker::LogPlace::At(writer.next());
+  if (is_first && writer.next() > fetched->high_watermark) {
+    return Read(poll, next, poll->query.max_bytes, {.at_end = broker::ReadUntil::AtEnd::kConfirm});
+  }
   if (is_first || has_more) return Read(poll, next, poll->query.max_bytes, {});
   const int64_t waited_ns = dependencies_.clock->MonotonicNs() - poll->start_ns;
   if (writer.records() > 0 || waited_ns >= poll->query.wait_ns) return Answer(poll);
