@@ -53,7 +53,8 @@ absl::Status CallBroker(const Client::Impl& client, const Broker& broker, const 
   return status;
 }
 
-absl::Status CallAnyNode(const Client::Impl& client, const BrokerCall& call) {
+absl::Status CallAnyNode(const Client::Impl& client, const BrokerCall& call,
+                         Repeatable repeatable) {
   using Clock = std::chrono::system_clock;
   const auto began = Clock::now();
   const auto deadline = began + std::chrono::milliseconds(client.options().timeout_ms);
@@ -66,11 +67,15 @@ absl::Status CallAnyNode(const Client::Impl& client, const BrokerCall& call) {
     if (absl::IsDeadlineExceeded(status) && !unreached.ok()) return unreached;
     if (!absl::IsUnavailable(status) || IsAboutAnotherNode(status)) return status;
     unreached = absl::OkStatus();
+    // Before the first success, a broken connection may mean wrong TLS settings.
+    const bool repeats = repeatable == Repeatable::kYes && client.brokers().HasAnyWorked();
     if (!base::GetErrorInfo(status)) {
       away.insert(broker.address);
       if (away.size() < client.brokers().count() && Clock::now() < deadline) continue;
-      if (!MayBeStarting(status) || Clock::now() >= deadline) return status;
+      const bool was_sent = !MayBeStarting(status);
+      if ((was_sent && !repeats) || Clock::now() >= deadline) return status;
       unreached = status;
+      if (was_sent) std::this_thread::sleep_for(BackOff(0));
       if (Clock::now() - began >= kQuietWait) client.TellWaiting(status);
       // Not a pause: gRPC gets on with a connection only while somebody waits for it. And it would
       // leave the node alone for longer and longer.

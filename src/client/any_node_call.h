@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 
@@ -20,10 +21,15 @@ using BrokerCall = std::function<grpc::Status(const std::shared_ptr<grpc::Channe
 absl::Status CallBroker(const Client::Impl& client, const Broker& broker, const BrokerCall& call,
                         std::chrono::system_clock::time_point deadline);
 
+// Whether a call may take effect twice.
+enum class Repeatable : uint8_t { kNo, kYes };
+
 // While none can be reached, because they are still starting, or when they answer but cannot help
 // now (there is no controller), they are asked again until the client's timeout. A call that was
-// broken off may have had its effect, and is not made again.
-absl::Status CallAnyNode(const Client::Impl& client, const BrokerCall& call);
+// broken off may have had its effect, so it is made again only at other nodes, unless it is
+// repeatable.
+absl::Status CallAnyNode(const Client::Impl& client, const BrokerCall& call,
+                         Repeatable repeatable = Repeatable::kNo);
 
 template <typename Stub, typename Request, typename Response>
 using StubMethod = grpc::Status (Stub::*)(grpc::ClientContext*, const Request&, Response*);
@@ -42,9 +48,10 @@ BrokerCall BindCall(StubMethod<Stub, Request, Response> method, const Request& r
 template <typename Stub, typename Request, typename Response>
 absl::StatusOr<Response> AskAnyNode(const Client::Impl& client,
                                     StubMethod<Stub, Request, Response> method,
-                                    const Request& request) {
+                                    const Request& request,
+                                    Repeatable repeatable = Repeatable::kNo) {
   Response response;
-  CAIRN_RETURN_IF_ERROR(CallAnyNode(client, BindCall(method, request, response)));
+  CAIRN_RETURN_IF_ERROR(CallAnyNode(client, BindCall(method, request, response), repeatable));
   return response;
 }
 

@@ -62,6 +62,22 @@ TEST(AnyNodeCallTest, WaitsForABrokerThatIsStillStarting) {
   EXPECT_EQ(notified, 1);
 }
 
+TEST(AnyNodeCallTest, OnlyARepeatableCallIsSentAgainAfterItsOnlyConnectionBreaks) {
+  const ScriptedBroker broker(
+      [](int, const logapi::v1::ProduceRequest&) { return ScriptedBroker::Act(); });
+  const auto client = Client::Create({.address = broker.address()}).value();
+  int calls = 0;
+  const BrokerCall breaks_once = [&calls](const auto& /*channel*/, auto& /*context*/) {
+    ++calls;
+    return calls % 2 == 1 ? grpc::Status(grpc::UNAVAILABLE, "Socket closed") : grpc::Status();
+  };
+  EXPECT_FALSE(CallAnyNode(client->impl(), breaks_once, Repeatable::kYes).ok()) << "never worked";
+  EXPECT_TRUE(CallAnyNode(client->impl(), breaks_once).ok());
+  EXPECT_TRUE(CallAnyNode(client->impl(), breaks_once, Repeatable::kYes).ok());
+  EXPECT_FALSE(CallAnyNode(client->impl(), breaks_once).ok());
+  EXPECT_EQ(calls, 5);
+}
+
 TEST(AnyNodeCallTest, WaitsNoLongerThanTheCallMayTake) {
   const ClosedPort port;
   const auto client = Client::Create({.address = port.address(), .timeout_ms = 300}).value();

@@ -194,6 +194,11 @@ void Brokers::Worked(const std::string& address) {
   node.shunned_until = Clock::time_point::min();
 }
 
+bool Brokers::HasAnyWorked() const {
+  const base::MutexLock lock(mutex_);
+  return std::ranges::any_of(nodes_, &Node::worked);
+}
+
 void Brokers::Learn(const std::string& topic, const v1::DescribeTopicResponse& response) {
   std::map<int32_t, std::string> addresses;
   for (const v1::Node& node : response.nodes()) {
@@ -202,6 +207,13 @@ void Brokers::Learn(const std::string& topic, const v1::DescribeTopicResponse& r
   base::MutexLock lock(mutex_);
   Topic& known = topics_[topic];
   known.learned_at = Clock::now();
+  const v1::TopicSettings& settings = response.topic().settings();
+  if (settings.has_max_record_bytes()) {
+    known.limits->record_bytes = static_cast<size_t>(settings.max_record_bytes());
+  }
+  if (settings.has_max_batch_bytes()) {
+    known.limits->batch_bytes = static_cast<size_t>(settings.max_batch_bytes());
+  }
   for (const auto& [id, address] : addresses) IndexOf(address);
   for (const v1::Node& node : response.nodes()) {
     if (node.address().empty()) continue;
@@ -221,6 +233,16 @@ void Brokers::Learn(const std::string& topic, const v1::DescribeTopicResponse& r
       NoteLeader(topic, row.partition(), at->second);
     }
   }
+}
+
+void Brokers::LearnNode(const std::string& address) {
+  const base::MutexLock lock(mutex_);
+  if (!address.empty()) IndexOf(address);
+}
+
+std::shared_ptr<const TopicLimits> Brokers::LimitsOf(const std::string& topic) {
+  const base::MutexLock lock(mutex_);
+  return topics_[topic].limits;
 }
 
 void Brokers::RefreshIfOlder(const std::string& topic, Clock::duration age) {

@@ -25,6 +25,7 @@
 #include "client/channel.h"
 #include "client/open_calls.h"
 #include "client/slow_names.h"
+#include "client/topic_limits.h"
 
 namespace grpc {
 class Channel;
@@ -71,8 +72,12 @@ class Brokers {
                const absl::Status& status);
   // A call to `address` succeeded.
   void Worked(const std::string& address);
+  bool HasAnyWorked() const;
 
   void Learn(const std::string& topic, const v1::DescribeTopicResponse& response);
+  void LearnNode(const std::string& address);
+  // They follow the topic's descriptions.
+  std::shared_ptr<const TopicLimits> LimitsOf(const std::string& topic);
   // Asks for the topic again when what is known is older than `age`, or soon after a question that
   // no node has answered. One question at a time.
   void RefreshIfOlder(const std::string& topic, Clock::duration age);
@@ -103,6 +108,7 @@ class Brokers {
   };
   struct Topic {
     std::map<int32_t, Partition> partitions;
+    std::shared_ptr<TopicLimits> limits = std::make_shared<TopicLimits>();  // shared with producers
     Clock::time_point learned_at = Clock::time_point::min();
     bool asking = false;
     bool is_unanswered = false;  // the last question has failed for a transient reason

@@ -1,6 +1,10 @@
 // cairn::QueueConsumer against a real server.
 #include "cairn/queue_consumer.h"
 
+#include <atomic>
+#include <thread>
+
+#include "cairn/admin.h"
 #include "cairn/group_admin.h"
 #include "cairn/producer.h"
 #include "server/server_testing.h"
@@ -47,6 +51,40 @@ TEST_F(QueueConsumerTest, ADroppedJobIsReleasedAndAJobIsAcknowledgedOnce) {
   EXPECT_TRUE(job.Release(3'600'000).ok());
   EXPECT_TRUE(absl::IsFailedPrecondition(job.Accept()));
   EXPECT_EQ(Backlog().delayed, 1U);
+}
+
+TEST_F(QueueConsumerTest, AJobOfADeletedTopicDoesNotFinishTheJobAtItsOffsetInTheNewOne) {
+  SetLock("3600000");
+  QueueConsumer consumer(client_, {.group = "q", .topics = {"mails"}});
+  std::vector<Job> jobs;
+  jobs.push_back(consumer.Next(60'000).value().value());
+  ASSERT_EQ(Admin(client_).DeleteTopic("mails"), absl::OkStatus());
+  ASSERT_TRUE(CreateTopic("mails").ok());
+  const auto producer = Producer::Create(client_, {.topic = "mails"}).value();
+  for (const char* value : {"first", "second"})
+    ASSERT_TRUE(producer->Produce({.value = value}).ok());
+  ASSERT_TRUE(producer->Flush().ok());
+  Job first = consumer.Next(60'000).value().value();
+  jobs.push_back(consumer.Next(60'000).value().value());
+
+  EXPECT_TRUE(absl::IsAborted(consumer.AcceptAll(jobs)));
+  EXPECT_EQ(Backlog().lag(), 1U);
+  EXPECT_EQ(first.Accept(), absl::OkStatus());
+  EXPECT_EQ(Backlog().lag(), 0U);
+}
+
+TEST_F(QueueConsumerTest, AQueueCannotBeDeletedBetweenTwoCallsOfAWorker) {
+  QueueConsumer consumer(client_, {.group = "q", .topics = {"mails"}});
+  ASSERT_EQ(consumer.Next(60'000).value().value().Accept(), absl::OkStatus());
+  std::atomic<bool> has_ended = false;
+  std::thread worker([&] {
+    while (!has_ended) EXPECT_FALSE(consumer.Next(0).value().has_value());
+  });
+  const absl::Status deleted = GroupAdmin(client_).DeleteGroup("q");
+  has_ended = true;
+  worker.join();
+  EXPECT_TRUE(absl::IsFailedPrecondition(deleted)) << deleted;
+  EXPECT_TRUE(Await([&] { return GroupAdmin(client_).DeleteGroup("q").ok(); }));
 }
 
 TEST_F(QueueConsumerTest, AHungWorkerLosesItsJobWhileAnotherRenewsItsLock) {

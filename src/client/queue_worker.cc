@@ -66,7 +66,8 @@ absl::StatusOr<v1::ReceiveResponse> QueueWorker::Receive(int32_t max_jobs, int64
   for (int64_t left_ms = std::max<int64_t>(wait_ms, 0);;) {
     DiscoverNodes();
     request.set_wait_ms(static_cast<int32_t>(std::min(left_ms, longest_ms)));
-    auto response = AskAnyNode(client_->impl(), &v1::Queues::Stub::Receive, request);
+    auto response =
+        AskAnyNode(client_->impl(), &v1::Queues::Stub::Receive, request, Repeatable::kYes);
     if (response.ok()) {
       NoteStatus(*response);
       // The node may have been starting at the first attempt.
@@ -99,6 +100,7 @@ QueueStatus QueueWorker::status() {
 uint64_t QueueWorker::Hold(const v1::Job& job, int32_t lock_ms) {
   Held held{.since = Clock::now(), .until = Clock::now() + std::chrono::milliseconds(lock_ms)};
   held.next.set_topic(job.topic());
+  held.next.set_topic_id(job.topic_id());
   held.next.set_partition(job.partition());
   held.next.set_offset(job.offset());
   held.next.set_delivery_count(job.delivery_count());
@@ -142,7 +144,7 @@ absl::Status QueueWorker::Acknowledge(std::span<const uint64_t> locks,
     const base::MutexLock guard(mutex_);
     const auto held = held_.find(lock);
     if (held == held_.end())
-      return absl::FailedPreconditionError("the job is acknowledged already");
+      return absl::FailedPreconditionError("an acknowledgement of the job was already sent");
     v1::Acknowledgement& ack = *request.add_acknowledgements() = held->second.next;
     ack.set_action(action);
     ack.set_uncounted(held->second.uncounted);
@@ -172,7 +174,7 @@ void QueueWorker::Drop(uint64_t lock) {
 absl::StatusOr<v1::AcknowledgeResponse> QueueWorker::Send(v1::AcknowledgeRequest request) const {
   request.set_group(options_.group);
   request.set_worker(options_.worker);
-  return AskAnyNode(client_->impl(), &v1::Queues::Stub::Acknowledge, request);
+  return AskAnyNode(client_->impl(), &v1::Queues::Stub::Acknowledge, request, Repeatable::kYes);
 }
 
 std::optional<std::vector<QueueWorker::Due>> QueueWorker::AwaitDue() {

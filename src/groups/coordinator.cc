@@ -6,6 +6,7 @@
 #include "base/debug_check.h"
 #include "env/ownership.h"
 #include "groups/share/queue_report.h"
+#include "groups/share/share_group.h"
 
 namespace cairn::groups {
 namespace {
@@ -336,6 +337,20 @@ void Coordinator::Forget(const std::string& group, std::vector<GoneRecord::Offse
     return done(ErrorCode::kNonEmptyGroup);
   }
   if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
+
+  // A worker that returned would create the queue again, and repeat all its jobs.
+  if (is_share_group && FindShareGroup(group)->HadWorkersLately()) {
+    dependencies_.executor.PostAfter(
+        ShareGroup::kWorkerPauseMs * kNsPerMs,
+        [self = shared_from_this(), group, then = std::move(done)]() mutable {
+          if (self->ended()) return then(self->ended_with_);
+          const ShareGroup* const queue = self->FindShareGroup(group);
+          if (queue != nullptr && queue->HadWorkersLately()) return then(ErrorCode::kNonEmptyGroup);
+          self->Forget(group, {}, std::move(then));
+        });
+    return;
+  }
+
   if (whole && live != nullptr) {
     dependencies_.executor.Cancel(live->timer);
     if (is_share_group) live->group->Dismiss(ErrorCode::kUnknownGroup);

@@ -269,6 +269,9 @@ void ShareGroup::Exchange(const ShareExchangeCall& call, AnswerDone<ShareExchang
   const bool is_admitted = AdmitCall(call);
   if (!is_admitted) return done(ShareExchangeAnswer{ErrorCode::kCoordinatorLoading});
 
+  if (std::ranges::count(call.steps, 0, &ShareStep::session) > 0) {
+    last_worker_ms_ = conditions_.now_ms;
+  }
   MeasureRoom();
   conditions_.max_scheduled = 0;
   if (schedules) MakeScheduleRoom(not_due);
@@ -310,8 +313,9 @@ void ShareGroup::Watch(const ShareWatchCall& call, AnswerDone<ShareWatchCall> do
   Agent& agent = agents_[call.node];
   AnswerWatch(agent);
 
-  agent.watch = call;
   agent.watched_ms = Refresh().now_ms;
+  if (agent.watch.has_idle_workers) last_worker_ms_ = agent.watched_ms;
+  agent.watch = call;
   agent.respond = std::move(done);
   if (call.incarnation != incarnation_ || call.version != queue_.version()) AnswerWatch(agent);
 }
@@ -407,6 +411,11 @@ bool ShareGroup::has_members() const {
   return !members_.all().empty() || queue_.has_locks() ||
          std::ranges::any_of(agents_,
                              [](const auto& entry) { return entry.second.watch.has_idle_workers; });
+}
+
+bool ShareGroup::HadWorkersLately() const {
+  const int64_t now_ms = node().clock().MonotonicNs() / kNsPerMs;
+  return last_worker_ms_ && now_ms - *last_worker_ms_ < kWorkerPauseMs;
 }
 
 GroupRecord ShareGroup::Record(int64_t now_ms) const {

@@ -78,6 +78,9 @@ class ShareGroup final : public AnyGroup {
   std::string_view state_name() const override { return has_members() ? "Stable" : "Empty"; }
   // Also true while other workers hold records or wait for some.
   bool has_members() const override;
+  // Other workers are invisible between two calls. This long after their last sign, they have left.
+  static constexpr int64_t kWorkerPauseMs = 1'000;
+  bool HadWorkersLately() const;
   bool is_unused() const override { return false; }
   GroupRecord Record(int64_t now_ms) const override;
   void Sync(const SyncRequest& /*request*/, int64_t /*now_ns*/, SyncDone done) override {
@@ -180,6 +183,7 @@ class ShareGroup final : public AnyGroup {
   base::MemoryPool::Share schedule_memory_;
   int64_t incarnation_;  // Watches compare it; see ShareWatchAnswer.
   std::map<NodeId, Agent> agents_;
+  std::optional<int64_t> last_worker_ms_;
   int64_t next_tick_ms_ = 0;
   int64_t next_trim_ms_ = 0;
   int64_t shares_all_until_ms_ = 0;

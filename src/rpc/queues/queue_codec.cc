@@ -79,7 +79,12 @@ class QueueRequestReader {
                                           groups::kMaxShareFetchRecords));
     CAIRN_RETURN_IF_ERROR(Require(view_->metadata, cluster::feature::kShareGroups));
     for (const v1::Acknowledgement& ack : request.acknowledgements()) {
-      CAIRN_ASSIGN_OR_RETURN(const cluster::Topic* topic, FindTopic(ack.topic(), ack.partition()));
+      CAIRN_ASSIGN_OR_RETURN(const cluster::Topic* topic, FindTopic(ack.topic(), 0));
+      if (!ack.topic_id().empty() && ack.topic_id() != topic->id.ToString()) {
+        stale_acks_.push_back(static_cast<int32_t>(stale_acks_.size() + asked_.acks.size()));
+        continue;
+      }
+      CAIRN_RETURN_IF_ERROR(FindTopic(ack.topic(), ack.partition()).status());
       CAIRN_ASSIGN_OR_RETURN(const groups::AckRange range, ReadAckRange(ack));
       asked_.acks.push_back({IndexOf(*topic, ack.partition()), {range}});
     }
@@ -115,7 +120,7 @@ class QueueRequestReader {
     return absl::OkStatus();
   }
 
-  groups::ShareRequest Take() { return std::move(asked_); }
+  QueueRequest Take() { return {std::move(asked_), std::move(stale_acks_)}; }
 
  private:
   absl::StatusOr<const cluster::Topic*> FindTopic(std::string_view name, int32_t partition) {
@@ -145,6 +150,7 @@ class QueueRequestReader {
   const CallReport& report_;
   const std::shared_ptr<const cluster::MetadataView> view_;
   groups::ShareRequest asked_;
+  std::vector<int32_t> stale_acks_;
   std::set<std::string_view> permitted_;
   std::map<GroupId, int32_t> indexes_;
 };
@@ -156,13 +162,16 @@ absl::Status StatusOfQueue(kafka::ErrorCode error, const std::string& group) {
 }
 
 template <typename Response>
-absl::Status WriteAckResults(const std::string& group, const groups::ShareResult& result,
+absl::Status WriteAckResults(const QueueNames& names, const groups::ShareResult& result,
                              Response& response) {
   response.set_lock_ms(result.lock_ms);
-  for (size_t i = 0; i < result.ack_errors.size(); ++i) {
-    const kafka::ErrorCode error = result.ack_errors[i];
+  auto next_error = result.ack_errors.begin();
+  for (size_t i = 0; i < result.ack_errors.size() + names.stale_acks.size(); ++i) {
+    const bool is_stale = std::ranges::binary_search(names.stale_acks, static_cast<int32_t>(i));
+    if (!is_stale && next_error == result.ack_errors.end()) break;
+    const kafka::ErrorCode error = is_stale ? kafka::ErrorCode::kInvalidRecordState : *next_error++;
     if (error == kafka::ErrorCode::kNone) continue;
-    if (error == result.error) return StatusOfQueue(error, group);
+    if (error == result.error) return StatusOfQueue(error, names.group);
     v1::RefusedAcknowledgement& refused = *response.add_refused();
     refused.set_index(static_cast<int32_t>(i));
     refused.set_reason(error == kafka::ErrorCode::kInvalidRecordState
@@ -193,6 +202,7 @@ void WriteJobRecord(const log::RecordView& record, v1::Job& job) {
 
 absl::Status WriteJobs(const groups::SharePartition& id, const groups::ShareResult::Partition& read,
                        v1::ReceiveResponse& response) {
+  const std::string topic_id = id.topic_id.ToString();
   auto grant = read.acquired.begin();
   log::RecordView record;
   for (const log::Entry& batch : read.batches) {
@@ -201,6 +211,7 @@ absl::Status WriteJobs(const groups::SharePartition& id, const groups::ShareResu
       CAIRN_RETURN_IF_ERROR(reader.Next(record).status());
       v1::Job& job = *response.add_jobs();
       job.set_topic(id.topic);
+      job.set_topic_id(topic_id);
       job.set_partition(id.partition);
       job.set_offset(batch.header.base_offset.value() + reader.offset_delta());
       if (std::cmp_greater_equal(job.offset(), grant->end)) ++grant;
@@ -213,18 +224,18 @@ absl::Status WriteJobs(const groups::SharePartition& id, const groups::ShareResu
 
 }  // namespace
 
-absl::StatusOr<groups::ShareRequest> ReadQueueRequest(const ServiceContext& context,
-                                                      const CallReport& report,
-                                                      const v1::ReceiveRequest& request) {
+absl::StatusOr<QueueRequest> ReadQueueRequest(const ServiceContext& context,
+                                              const CallReport& report,
+                                              const v1::ReceiveRequest& request) {
   QueueRequestReader reader(context, report);
   CAIRN_RETURN_IF_ERROR(reader.ReadAcks(request));
   CAIRN_RETURN_IF_ERROR(reader.ReadFetch(request));
   return reader.Take();
 }
 
-absl::StatusOr<groups::ShareRequest> ReadQueueRequest(const ServiceContext& context,
-                                                      const CallReport& report,
-                                                      const v1::AcknowledgeRequest& request) {
+absl::StatusOr<QueueRequest> ReadQueueRequest(const ServiceContext& context,
+                                              const CallReport& report,
+                                              const v1::AcknowledgeRequest& request) {
   QueueRequestReader reader(context, report);
   CAIRN_RETURN_IF_ERROR(reader.ReadAcks(request));
   return reader.Take();
@@ -232,7 +243,7 @@ absl::StatusOr<groups::ShareRequest> ReadQueueRequest(const ServiceContext& cont
 
 absl::Status WriteQueueResponse(const QueueNames& names, const groups::ShareResult& result,
                                 v1::ReceiveResponse& response) {
-  CAIRN_RETURN_IF_ERROR(WriteAckResults(names.group, result, response));
+  CAIRN_RETURN_IF_ERROR(WriteAckResults(names, result, response));
   response.set_may_have_more(result.may_have_more);
   response.set_created(result.created);
   WriteQueueRules(names.settings, *response.mutable_rules());
@@ -247,7 +258,7 @@ absl::Status WriteQueueResponse(const QueueNames& names, const groups::ShareResu
 
 absl::Status WriteQueueResponse(const QueueNames& names, const groups::ShareResult& result,
                                 v1::AcknowledgeResponse& response) {
-  return WriteAckResults(names.group, result, response);
+  return WriteAckResults(names, result, response);
 }
 
 }  // namespace cairn::rpc

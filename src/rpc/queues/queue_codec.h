@@ -12,19 +12,27 @@
 
 namespace cairn::rpc {
 
+struct QueueRequest {
+  groups::ShareRequest asked;
+  // The indexes of the acknowledgements for a deleted topic whose name another has. `asked` omits
+  // them.
+  std::vector<int32_t> stale_acks;
+};
+
 // These authorize and validate a request. Errors: as in queues.proto; those of CallReport::Check.
-absl::StatusOr<groups::ShareRequest> ReadQueueRequest(const ServiceContext& context,
-                                                      const CallReport& report,
-                                                      const v1::ReceiveRequest& request);
-absl::StatusOr<groups::ShareRequest> ReadQueueRequest(const ServiceContext& context,
-                                                      const CallReport& report,
-                                                      const v1::AcknowledgeRequest& request);
+absl::StatusOr<QueueRequest> ReadQueueRequest(const ServiceContext& context,
+                                              const CallReport& report,
+                                              const v1::ReceiveRequest& request);
+absl::StatusOr<QueueRequest> ReadQueueRequest(const ServiceContext& context,
+                                              const CallReport& report,
+                                              const v1::AcknowledgeRequest& request);
 
 // What a response needs of its request.
 struct QueueNames {
   std::string group;
   std::vector<groups::SharePartition> partitions;
   cluster::GroupSettings settings;
+  std::vector<int32_t> stale_acks;  // ascending
 };
 // Errors: as in queues.proto; without any job, that of a partition which could not be read.
 absl::Status WriteQueueResponse(const QueueNames& names, const groups::ShareResult& result,

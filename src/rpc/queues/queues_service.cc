@@ -29,18 +29,21 @@ class QueueCall final : public CallEvents {
   void Start(std::string_view bytes) {
     Request request;
     const absl::Status parsed = ParseMessage(bytes, request);
-    auto asked = parsed.ok() ? ReadQueueRequest(context_, report_, request) : parsed;
-    if (asked.ok())
-      names_ = {asked->group, asked->partitions,
+    auto read = parsed.ok() ? ReadQueueRequest(context_, report_, request) : parsed;
+    if (read.ok())
+      names_ = {read->asked.group, read->asked.partitions,
                 cluster::SettingsOfGroup(context_.node.metadata()->metadata.group_settings,
-                                         asked->group)};
+                                         read->asked.group),
+                std::move(read->stale_acks)};
     call_.TellTo(*this);
-    if (!asked.ok()) return Fail(asked.status());
+    if (!read.ok()) return Fail(read.status());
+
+    groups::ShareRequest& asked = read->asked;
     if (const int64_t timeout_ms = call_.timeout_ns() / groups::kNsPerMs; timeout_ms > 0) {
-      asked->wait_ms = static_cast<int32_t>(
-          std::min<int64_t>(asked->wait_ms, timeout_ms * kWaitPercentOfTimeout / 100));
+      asked.wait_ms = static_cast<int32_t>(
+          std::min<int64_t>(asked.wait_ms, timeout_ms * kWaitPercentOfTimeout / 100));
     }
-    agents_.Submit(id_, *std::move(asked),
+    agents_.Submit(id_, std::move(asked),
                    [this](groups::ShareResult result) { OnResult(std::move(result)); });
   }
 
