@@ -42,7 +42,8 @@ struct GroupConsumerOptions {
   int64_t auto_commit_ms = 5'000;
   // Where to begin in partitions of which the group has committed nothing, or of which what it has
   // committed is deleted. Not an offset. With Latest, a partition that is added after the consumer
-  // was created is read from its first record.
+  // was created is read from its first record, and the starting offsets are committed at once, even
+  // if auto_commit_ms is 0.
   StartAt start = {};
   // End when all is read that was committed to the log when the partitions became the consumer's.
   bool stop_at_end = false;
@@ -73,7 +74,11 @@ struct GroupConsumerOptions {
 // partitions next begins behind what was committed.
 //
 // A topic that is deleted and created again is read from its beginning: what the group has
-// committed belongs to the old one.
+// committed belongs to the old one. If Next runs between the two, it fails with NOT_FOUND. If
+// retention deletes the next record, the consumer logs that and continues at `start`; with
+// `start_from`, Next fails with OUT_OF_RANGE.
+//
+// A member reads at most 1,024 partitions. With more, Next fails with RESOURCE_EXHAUSTED.
 //
 // When the node that it talks to dies, or the one that coordinates the group, the consumer goes on
 // through another. Owned by one thread at a time; Cancel may come from any.
@@ -119,7 +124,9 @@ class CAIRN_EXPORT GroupConsumer {
   // OK, or why Next returned kError: CANCELLED after Cancel, PERMISSION_DENIED, …
   const absl::Status& status() const;
 
-  // Makes Next return kError with CANCELLED, soon. Any thread; not async-signal-safe.
+  // Makes Next, and a Commit that is waiting, fail with CANCELLED soon. The consumer stays a member
+  // until Close or its destructor, so a later Commit or Close still commits, within 5 seconds. Any
+  // thread; not async-signal-safe.
   void Cancel();
 
  private:

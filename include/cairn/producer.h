@@ -93,6 +93,9 @@ struct ProducerOptions {
 // Produce inside a callback never blocks: it fails with RESOURCE_EXHAUSTED instead. An exception
 // that leaves a callback ends the program by std::terminate; that holds for every function that a
 // program gives to this library.
+//
+// A producer follows changes of the topic's size limits within seconds. It keeps the partition
+// count, so create a new one after partitions are added, or after the topic is created again.
 class CAIRN_EXPORT Producer {
  public:
   // Asks a broker for the topic's partitions and for a producer id; blocks up to the client's
@@ -128,8 +131,8 @@ class CAIRN_EXPORT Producer {
 
   // Sends what lingers and waits until every record taken before is acknowledged or has failed, and
   // its callback has returned. OK when none failed since the last Flush; else the first failure.
-  // DEADLINE_EXCEEDED after timeout_ms (-1 waits without end; delivery_timeout_ms bounds it). Not
-  // inside a callback.
+  // DEADLINE_EXCEEDED after timeout_ms (-1 waits without end; delivery_timeout_ms bounds it).
+  // FAILED_PRECONDITION inside a callback of this producer.
   absl::Status Flush(int64_t timeout_ms = -1);
   absl::Status Flush(std::chrono::milliseconds timeout) { return Flush(timeout.count()); }
 

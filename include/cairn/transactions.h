@@ -51,12 +51,14 @@ class CAIRN_EXPORT TransactionalProducer {
 
   // Commits the records, and the offsets of all records that `consumer` has returned. The consumer
   // needs auto_commit_ms = 0. After an error, call Abort. If the error was UNAVAILABLE or
-  // DEADLINE_EXCEEDED, the transaction may be committed: call Commit again to find out.
+  // DEADLINE_EXCEEDED, the transaction may be committed: call Commit again to finish it.
   absl::Status Commit(GroupConsumer* consumer = nullptr);
 
   // Discards the records, and makes `consumer` read again from its committed offsets. Errors:
   // FAILED_PRECONDITION with PRODUCER_FENCED if another instance has started, or with
-  // TRANSACTION_OVER if a Commit without an answer has succeeded.
+  // TRANSACTION_OVER if a Commit without an answer has succeeded. After the transaction's own
+  // timeout, Commit fails with PRODUCER_FENCED, but Abort succeeds. After UNKNOWN_TRANSACTION,
+  // create a new producer.
   absl::Status Abort(GroupConsumer* consumer = nullptr);
 
  private:

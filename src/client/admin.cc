@@ -138,8 +138,8 @@ absl::StatusOr<std::vector<TopicInfo>> Admin::ListTopics() {
 absl::StatusOr<TopicInfo> Admin::DescribeTopic(const std::string& name) {
   v1::DescribeTopicRequest request;
   request.set_name(name);
-  CAIRN_ASSIGN_OR_RETURN(const auto response,
-                         AskAnyNode(client_->impl(), &AdminStub::DescribeTopic, request));
+  CAIRN_ASSIGN_OR_RETURN(const auto response, AskAnyNode(client_->impl(), &AdminStub::DescribeTopic,
+                                                         request, client::Repeatable::kYes));
   client_->impl().brokers().Learn(name, response);
   return FromProto(response.topic());
 }

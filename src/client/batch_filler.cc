@@ -21,7 +21,7 @@ void BatchFiller::Open(size_t encoded_bytes) {
 
 bool BatchFiller::Add(const Record& record, int64_t timestamp_ms, DeliveryCallback done) {
   open_->Add(record, timestamp_ms, std::move(done));
-  return open_->size_bytes() >= batch_bytes_;
+  return open_->size_bytes() >= FullBytes();
 }
 
 SteadyTime BatchFiller::LingersUntil() const {

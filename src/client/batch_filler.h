@@ -27,7 +27,7 @@ class BatchFiller {
   size_t BudgetFor(size_t encoded_bytes) const { return std::max(batch_bytes_, encoded_bytes); }
   // Whether a record of `encoded_bytes` belongs into the next batch.
   bool HasNoRoomFor(size_t encoded_bytes) const {
-    return open_ != nullptr && open_->size_bytes() + encoded_bytes > batch_bytes_;
+    return open_ != nullptr && open_->size_bytes() + encoded_bytes > FullBytes();
   }
 
   // Opens a batch for a record of `encoded_bytes`, with the budget that was taken for it.
@@ -40,6 +40,11 @@ class BatchFiller {
   BatchPtr Seal();
 
  private:
+  // The topic's limit may have been lowered.
+  size_t FullBytes() const {
+    return std::min(batch_bytes_, context_.limits->batch_bytes.load(std::memory_order_relaxed));
+  }
+
   SenderContext& context_;
   const int32_t partition_;
   const size_t batch_bytes_;

@@ -11,6 +11,7 @@
 #include "base/strings.h"
 #include "client/channel.h"
 #include "client/client_impl.h"
+#include "client/timeouts.h"
 
 namespace cairn {
 
@@ -19,6 +20,7 @@ absl::StatusOr<std::shared_ptr<Client>> Client::Create(ClientOptions options) {
     return absl::InvalidArgumentError(
         base::StrCat("timeout_ms is ", options.timeout_ms, "; expected 1 or more"));
   }
+  options.timeout_ms = client::BoundedTimeout(options.timeout_ms).count();
   CAIRN_ASSIGN_OR_RETURN(auto addresses, client::SplitAddresses(options.address));
   CAIRN_ASSIGN_OR_RETURN(auto factory, client::MakeChannelFactory(options));
   auto brokers = std::make_unique<client::Brokers>(std::move(addresses), std::move(factory));

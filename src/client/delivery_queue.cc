@@ -6,11 +6,11 @@
 namespace cairn::client {
 namespace {
 
-thread_local bool inside_callback = false;
+thread_local const SenderContext* callback_context = nullptr;
 
 }  // namespace
 
-bool InsideCallback() { return inside_callback; }
+const SenderContext* CallbackContext() { return callback_context; }
 
 void DeliveryQueue::Add(BatchPtr batch, absl::Status outcome, uint64_t base_offset) {
   batch->outcome = std::move(outcome);
@@ -36,10 +36,9 @@ void DeliveryQueue::Deliver() {
           over_.front();  // stays in over_ until its callbacks have returned: Flush waits for them
     }
     context_.budget.Give(batch->budget_bytes);
-    const bool was_inside = inside_callback;
-    inside_callback = true;
+    const SenderContext* const outer = std::exchange(callback_context, &context_);
     batch->Deliver(context_.options.on_batch, partition_);
-    inside_callback = was_inside;
+    callback_context = outer;
     {
       base::MutexLock lock(mutex_);
       over_.pop_front();

@@ -31,7 +31,7 @@ class DeliveryQueue {
   bool delivering_ CAIRN_GUARDED_BY(mutex_) = false;
 };
 
-// Whether the calling thread is inside a callback of a producer.
-bool InsideCallback();
+// The producer whose callback the calling thread is in, or null.
+const SenderContext* CallbackContext();
 
 }  // namespace cairn::client

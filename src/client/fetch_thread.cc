@@ -12,6 +12,7 @@
 #include "base/trace_context.h"
 #include "client/client_impl.h"
 #include "client/log.h"
+#include "client/timeouts.h"
 #include "log/v1/log.grpc.pb.h"
 
 namespace cairn::client {
@@ -93,7 +94,7 @@ FetchThread::~FetchThread() {
 
 FetchThread::Outcome FetchThread::Take(Response& response, int64_t timeout_ms) {
   base::MutexLock lock(mutex_);
-  const auto deadline = steady_clock::now() + std::chrono::milliseconds(timeout_ms);
+  const auto deadline = DeadlineAfter(timeout_ms);
   while (fetched_.empty() && !over_) {
     if (timeout_ms < 0) {
       changed_.Wait(mutex_);
@@ -266,7 +267,7 @@ void FetchThread::Run() {
     }
     const bool give_up =
         options_.reconnect_timeout_ms >= 0 &&
-        steady_clock::now() - alive_at >= std::chrono::milliseconds(options_.reconnect_timeout_ms);
+        steady_clock::now() - alive_at >= BoundedTimeout(options_.reconnect_timeout_ms);
 
     base::MutexLock lock(mutex_);
     if (!cancelled_ && !at_end && !give_up && (is_behind || IsTransientForStream(ended))) {

@@ -1,6 +1,7 @@
 #include "cairn/group_consumer.h"
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <map>
 #include <optional>
@@ -15,8 +16,10 @@
 #include "cairn/v1/transactions.pb.h"
 #include "client/callback.h"
 #include "client/group_positions.h"
+#include "client/log.h"
 #include "client/membership.h"
 #include "client/partition_reader.h"
+#include "client/timeouts.h"
 #include "client/topic_ranges.h"
 #include "client/wakeup.h"
 
@@ -29,8 +32,14 @@ using client::PartitionReader;
 using std::chrono::milliseconds;
 using Clock = std::chrono::steady_clock;
 
-// Of Close, for the group to hear of it.
+// Of Close, for the group to hear of it; and of a commit after Cancel.
 constexpr milliseconds kLeaveTimeout(5'000);
+// A new assignment waits this long for leaders, which covers an election.
+constexpr milliseconds kLeaderPatience(3'000);
+// How often a partition is tried that could not be opened.
+constexpr milliseconds kOpenInterval(1'000);
+// How often Next looks whether the group has stored the starting offsets.
+constexpr milliseconds kStartsInterval(5);
 
 }  // namespace
 
@@ -41,7 +50,7 @@ class GroupConsumer::Impl final : public client::GroupPositions {
       : client_(std::move(client)),
         options_(std::move(options)),
         first_topics_(std::move(topics)),
-        next_commit_(Clock::now() + milliseconds(options_.auto_commit_ms)),
+        next_commit_(client::DeadlineAfter(options_.auto_commit_ms)),
         membership_(client_, options_, [this] { wakeup_.Signal(); }) {}
 
   Result Next(GroupRecord& record, int64_t timeout_ms) {
@@ -50,16 +59,21 @@ class GroupConsumer::Impl final : public client::GroupPositions {
       ++turn_;
       return ReadFrom(*current_, record) ? Result::kRecord : Result::kTimeout;
     }
-    const auto deadline =
-        timeout_ms < 0 ? Clock::time_point::max() : Clock::now() + milliseconds(timeout_ms);
+    const auto deadline = client::DeadlineAfter(timeout_ms);
     while (status_.ok()) {
       const uint64_t signals = wakeup_.signals();
+      if (cancelled_) {
+        status_ = client::ConsumerCancelled();
+        break;
+      }
       if (membership_.has_news()) HearNews();
       if (CommitIsDue()) CommitDone();
+      if (next_open_ && Clock::now() >= *next_open_) status_.Update(OpenDelayed());
       if (!status_.ok()) break;
-      if (ReadAny(record)) return Result::kRecord;
+      commits_starts_ = commits_starts_ && membership_.PollCommit();
+      if (!commits_starts_ && ReadAny(record)) return Result::kRecord;
       if (!status_.ok()) break;
-      if (IsAtEnd()) {
+      if (!commits_starts_ && IsAtEnd()) {
         if (options_.auto_commit_ms > 0) CommitDone();
         return Result::kEnd;
       }
@@ -70,8 +84,9 @@ class GroupConsumer::Impl final : public client::GroupPositions {
   }
 
   bool ready() {
-    promised_ = status_.ok() && current_ != nullptr && turn_ < kTurn && !membership_.has_news() &&
-                !CommitIsDue() && current_->reader->ready();
+    promised_ = status_.ok() && !cancelled_ && current_ != nullptr && turn_ < kTurn &&
+                !membership_.has_news() && !CommitIsDue() && !commits_starts_ &&
+                current_->reader != nullptr && current_->reader->ready();
     return promised_;
   }
 
@@ -81,7 +96,8 @@ class GroupConsumer::Impl final : public client::GroupPositions {
 
   absl::Status Commit() {
     CommitDone();
-    return membership_.AwaitCommit(milliseconds(client_->options().timeout_ms));
+    const milliseconds timeout(client_->options().timeout_ms);
+    return membership_.AwaitCommit(cancelled_ ? std::min(timeout, kLeaveTimeout) : timeout);
   }
 
   absl::Status Close() {
@@ -96,7 +112,13 @@ class GroupConsumer::Impl final : public client::GroupPositions {
   }
 
   const absl::Status& status() const { return status_; }
-  void Cancel() { membership_.Cancel(); }
+
+  // It stays a member, so that Commit and Close can store what is done.
+  void Cancel() {
+    cancelled_ = true;
+    membership_.InterruptWait();
+    wakeup_.Signal();
+  }
 
   absl::Status AddTo(v1::WriteOffsetsRequest& request) override {
     if (options_.auto_commit_ms > 0) {
@@ -152,15 +174,20 @@ class GroupConsumer::Impl final : public client::GroupPositions {
   }
 
  private:
-  using RangesByTopic = std::map<std::string, client::TopicRanges>;
+  struct RangesByTopic {
+    std::map<std::string, client::TopicRanges> topics = {};
+    std::chrono::system_clock::time_point waits_until =
+        std::chrono::system_clock::now() + kLeaderPatience;
+  };
 
   // A partition that is, or was, this consumer's.
   struct Reading {
-    const PartitionKey* key = nullptr;  // in readings_
-    std::unique_ptr<PartitionReader> reader;
-    std::optional<uint64_t> done;    // what lies before it; nullopt: nothing was read
-    std::optional<uint64_t> stored;  // as far as the group was told
-    bool owned = false;              // else it waits for being assigned again
+    const PartitionKey* key = nullptr;        // in readings_
+    std::unique_ptr<PartitionReader> reader;  // null while the partition's end is unknown
+    StartAt start;                            // where it begins without `done`
+    std::optional<uint64_t> done;             // what lies before it; nullopt: nothing was read
+    std::optional<uint64_t> stored;           // as far as the group was told
+    bool owned = false;                       // else it waits for being assigned again
     bool at_end = false;
     bool from_start = false;  // it began where the application says
     std::string topic_id;
@@ -228,6 +255,34 @@ class GroupConsumer::Impl final : public client::GroupPositions {
       reading.owned = true;
     }
     is_assigned_ = true;
+    CommitStarts();
+    return absl::OkStatus();
+  }
+
+  // The group stores where "latest" was, so that the next owner skips nothing. Reading waits for
+  // that, because the commit must not overtake that of a transaction.
+  void CommitStarts() {
+    client::GroupPlaces places;
+    for (auto& [key, reading] : readings_) {
+      if (!reading.owned || reading.stored || !reading.begun) continue;
+      places[key] = {.offset = reading.begun, .topic_id = reading.topic_id};
+      reading.stored = reading.begun;
+    }
+    if (places.empty()) return;
+
+    membership_.Commit(places);
+    commits_starts_ = true;
+  }
+
+  absl::Status OpenDelayed() {
+    next_open_.reset();
+    RangesByTopic ranges{.waits_until = std::chrono::system_clock::now()};
+    for (auto& [key, reading] : readings_) {
+      if (!reading.owned || reading.reader != nullptr) continue;
+      const client::GroupPlace place{.offset = reading.done, .topic_id = reading.topic_id};
+      CAIRN_RETURN_IF_ERROR(Reopen(reading, place, reading.start, ranges));
+    }
+    CommitStarts();
     return absl::OkStatus();
   }
 
@@ -264,20 +319,29 @@ class GroupConsumer::Impl final : public client::GroupPositions {
                              .reconnect_timeout_ms = options_.reconnect_timeout_ms,
                              .topic_id = place.topic_id,
                              .isolation = options_.isolation});
+    Reading reading;
+    reading.start = start;
+    reading.done = committed;
+    reading.stored = committed;
+    reading.begun = committed;
+    reading.from_start = !committed || options_.start_from != nullptr;
+    reading.topic_id = place.topic_id;
+
     client::LogRange range;
     if (options.start.kind == StartAt::Kind::kLatest || options_.stop_at_end) {
       client::TopicRanges& of_topic =
-          ranges.try_emplace(key.first, client_->impl(), key.first, options.isolation)
+          ranges.topics.try_emplace(key.first, client_->impl(), key.first, options.isolation)
               .first->second;
-      CAIRN_ASSIGN_OR_RETURN(range, of_topic.Of(key.second, client::RangeUseFor(options.start)));
+      const bool never_gives_up = options_.reconnect_timeout_ms < 0;
+      if (never_gives_up) of_topic.StopWaitingAt(ranges.waits_until);
+      const auto found = of_topic.Of(key.second, client::RangeUseFor(options.start));
+      if (never_gives_up && !found.ok() && client::IsTransientForStream(found.status())) {
+        next_open_ = Clock::now() + kOpenInterval;
+        return reading;
+      }
+      CAIRN_ASSIGN_OR_RETURN(range, found);
     }
-    Reading reading;
-    reading.done = committed;
-    reading.stored = committed;
-    reading.from_start = !committed || options_.start_from != nullptr;
-    reading.topic_id = place.topic_id;
     if (options.start.kind == StartAt::Kind::kLatest) {
-      // Kept by the group, so that whoever follows skips nothing.
       options.start = StartAt::Offset(range.high_watermark);
       reading.done = range.high_watermark;
     }
@@ -290,6 +354,7 @@ class GroupConsumer::Impl final : public client::GroupPositions {
   // ---- reading ----
 
   bool ReadFrom(Reading& reading, GroupRecord& record) {
+    if (reading.reader == nullptr) return false;
     switch (reading.reader->Next(record, 0)) {
       case Result::kRecord:
         record.topic = reading.key->first;
@@ -334,15 +399,25 @@ class GroupConsumer::Impl final : public client::GroupPositions {
       }
       place = OwnPlace(*reading.key, {.offset = {}, .topic_id = topic->id});
       start = StartAt::Earliest();  // all of it is new
-    } else if (!absl::IsOutOfRange(why) || reading.from_start) {
-      return why;
+    } else {
+      // Reopening at the same place would fail again.
+      const bool is_at_start = reading.from_start && reading.done == reading.begun;
+      if (!absl::IsOutOfRange(why) || options_.start_from || is_at_start) return why;
+      client::Log(LogLevel::kError,
+                  base::StrCat("the group skips records of topic '", reading.key->first,
+                               "', partition ", reading.key->second, ": ", why.message()));
     }
     return Reopen(reading, place, start);
   }
 
   absl::Status Reopen(Reading& reading, const client::GroupPlace& place, StartAt start) {
-    const PartitionKey* key = reading.key;
     RangesByTopic ranges;
+    return Reopen(reading, place, start, ranges);
+  }
+
+  absl::Status Reopen(Reading& reading, const client::GroupPlace& place, StartAt start,
+                      RangesByTopic& ranges) {
+    const PartitionKey* key = reading.key;
     CAIRN_ASSIGN_OR_RETURN(reading, Open(*key, place, start, readings_.size(), ranges));
     reading.key = key;
     reading.owned = true;
@@ -378,11 +453,13 @@ class GroupConsumer::Impl final : public client::GroupPositions {
 
   bool CommitIsDue() const { return options_.auto_commit_ms > 0 && Clock::now() >= next_commit_; }
   Clock::time_point NextLook() const {
-    return options_.auto_commit_ms > 0 ? next_commit_ : Clock::time_point::max();
+    if (commits_starts_) return Clock::now() + kStartsInterval;
+    const auto next_commit = options_.auto_commit_ms > 0 ? next_commit_ : Clock::time_point::max();
+    return std::min(next_commit, next_open_.value_or(Clock::time_point::max()));
   }
 
   void CommitDone() {
-    next_commit_ = Clock::now() + milliseconds(options_.auto_commit_ms);
+    next_commit_ = client::DeadlineAfter(options_.auto_commit_ms);
     client::GroupPlaces places;
     for (auto& [key, reading] : readings_) {
       if (!reading.owned || !reading.done || reading.done == reading.stored) continue;
@@ -396,6 +473,7 @@ class GroupConsumer::Impl final : public client::GroupPositions {
   const GroupConsumerOptions options_;
   const std::vector<TopicInfo> first_topics_;
   client::Wakeup wakeup_;
+  std::atomic<bool> cancelled_ = false;
   absl::Status status_;
   std::map<PartitionKey, Reading> readings_;
   bool is_assigned_ = false;    // readings_ are what the group gave
@@ -405,8 +483,10 @@ class GroupConsumer::Impl final : public client::GroupPositions {
   Reading* last_ = nullptr;     // of the record that Next returned last, unless it is done
   uint64_t last_offset_ = 0;
   bool lost_reads_ = false;  // a rebalance came before records that were read were committed
+  bool commits_starts_ = false;
   Clock::time_point next_commit_;
-  client::Membership membership_;  // last: its thread signals `wakeup_`
+  std::optional<Clock::time_point> next_open_;  // of the readings without a reader
+  client::Membership membership_;               // last: its thread signals `wakeup_`
 };
 
 namespace {

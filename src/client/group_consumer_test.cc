@@ -235,6 +235,22 @@ TEST_F(GroupConsumerTest, AMemberThatBeginsAtTheEndReadsAnAddedPartitionWhole) {
   EXPECT_EQ(record.offset, 0u);
 }
 
+TEST_F(GroupConsumerTest, TheNextOwnerBeginsWhereLatestWasEvenWithoutACommit) {
+  const GroupConsumerOptions options{
+      .topics = {"single"}, .auto_commit_ms = 0, .start = StartAt::Latest()};
+  ProduceNumbers(client_, "single", 0, 3);
+  auto first = Join(client_, options);
+  GroupRecord record;
+  ASSERT_TRUE(Await([&] {
+    EXPECT_EQ(first->Next(record, 10), Result::kTimeout);
+    return Committed("single") == 3;
+  }));
+  ProduceNumbers(client_, "single", 3, 5);
+  ASSERT_EQ(first->Next(record, kLongMs), Result::kRecord);
+  ASSERT_EQ(first->Close(), absl::OkStatus());
+  EXPECT_THAT(ReadToEnd(options), SizeIs(5));
+}
+
 TEST_F(GroupConsumerTest, WhatCannotBeIsSaid) {
   GroupRecord record;
   const auto unknown = GroupConsumer::Create(client_, {.group = "g", .topics = {"orderz"}});
@@ -251,6 +267,35 @@ TEST_F(GroupConsumerTest, WhatCannotBeIsSaid) {
   EXPECT_EQ(waiting->Next(record, kLongMs), Result::kError);
   EXPECT_TRUE(absl::IsCancelled(waiting->status())) << waiting->status();
   other.join();
+}
+
+TEST_F(GroupConsumerTest, CloseCommitsAfterCancel) {
+  ProduceNumbers(client_, "single", 0, 20);
+  const auto consumer = Join(client_, {.topics = {"single"}, .auto_commit_ms = INT64_MAX});
+  GroupRecord record;
+  for (int i = 0; i < 5; ++i) ASSERT_EQ(consumer->Next(record, INT64_MAX), Result::kRecord);
+  consumer->Cancel();
+  EXPECT_EQ(consumer->Next(record), Result::kError);
+  EXPECT_EQ(Committed("single"), 0U);
+  EXPECT_EQ(consumer->Close(), absl::OkStatus());
+  EXPECT_EQ(Committed("single"), 5U);
+}
+
+TEST_F(GroupConsumerTest, ARunningMemberContinuesAfterRecordsThatAreDeletedAheadOfIt) {
+  constexpr uint64_t kRecords = 80;
+  auto producer = Producer::Create(client_, {.topic = "single"}).value();
+  for (uint64_t i = 0; i < kRecords; ++i) {
+    ASSERT_TRUE(producer->Produce({.value = std::string(500'000, 'x')}).ok());
+  }
+  ASSERT_EQ(producer->Flush(INT64_MAX), absl::OkStatus());
+  const auto consumer = Join(client_, {.topics = {"single"}, .prefetch_bytes = 1});
+  GroupRecord record;
+  ASSERT_EQ(consumer->Next(record, kLongMs), Result::kRecord);
+
+  ASSERT_TRUE(Admin(client_).DeleteRecords({.topic = "single", .value = kRecords - 1}).ok());
+  while (record.offset < kRecords - 1) {
+    ASSERT_EQ(consumer->Next(record, kLongMs), Result::kRecord) << consumer->status();
+  }
 }
 
 TEST_F(GroupConsumerTest, WhatRetentionHasDeletedIsPassedOver) {
@@ -276,6 +321,29 @@ class ClusterGroupConsumerTest : public ClusterFixture {
  protected:
   void Adjust(ServerConfig& config) override { config.group_initial_delay_ms = 0; }
 };
+
+TEST_F(ClusterGroupConsumerTest, APartitionWithoutALeaderHoldsUpNoOther) {
+  ASSERT_TRUE(
+      admin_->CreateTopic({.name = "orders", .partition_count = 3, .replication_factor = 1}).ok());
+  ProduceNumbers(client_, "orders", 0, 30);
+  // The first member creates the topic of the groups, which needs all nodes.
+  CreateTopic("empty");
+  GroupRecord record;
+  const auto first = Join(client_, {.topics = {"empty"}, .stop_at_end = true});
+  ASSERT_EQ(first->Next(record, kLongMs), Result::kEnd);
+  ASSERT_EQ(first->Close(), absl::OkStatus());
+  ASSERT_TRUE(Await([&] { return InSync(""); }));
+  const int owner = LeaderOf("orders");
+  StopNode(owner);
+
+  const auto consumer = Join(client_, {.stop_at_end = true});
+  ASSERT_EQ(consumer->Next(record, kLongMs), Result::kRecord) << consumer->status();
+  StartNode(owner);
+  int count = 1;
+  while (consumer->Next(record, kLongMs) == Result::kRecord) ++count;
+  EXPECT_EQ(consumer->status(), absl::OkStatus());
+  EXPECT_GE(count, 30);
+}
 
 // Each node in turn coordinates the group, or holds the members' streams.
 TEST_F(ClusterGroupConsumerTest, NodesMayStopOneAfterTheOther) {

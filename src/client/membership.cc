@@ -9,6 +9,7 @@
 #include "base/error_info.h"
 #include "base/strings.h"
 #include "cairn/v1/groups.grpc.pb.h"
+#include "client/timeouts.h"
 
 namespace cairn::client {
 namespace {
@@ -95,10 +96,13 @@ void Membership::Commit(const GroupPlaces& places) {
 
 absl::Status Membership::AwaitCommit(std::chrono::milliseconds timeout) {
   const auto deadline = Clock::now() + timeout;
+  std::optional<uint64_t> interrupts;
   while (true) {
     {
       const base::MutexLock lock(mutex_);
       if (to_commit_.empty() && committing_.empty()) return refused_;
+      if (interrupts.value_or(interrupts_) != interrupts_) return ConsumerCancelled();
+      interrupts = interrupts_;
       if (end_) return end_->ok() ? absl::CancelledError("the consumer has left its group") : *end_;
       const auto left = deadline - Clock::now();
       if (left <= left.zero()) {
@@ -108,6 +112,12 @@ absl::Status Membership::AwaitCommit(std::chrono::milliseconds timeout) {
     }
     SendNext();
   }
+}
+
+bool Membership::PollCommit() {
+  SendNext();
+  const base::MutexLock lock(mutex_);
+  return !to_commit_.empty() || !committing_.empty();
 }
 
 void Membership::Leave(std::chrono::milliseconds timeout) {
@@ -124,6 +134,12 @@ void Membership::Leave(std::chrono::milliseconds timeout) {
   const base::MutexLock lock(mutex_);
   const auto deadline = Clock::now() + timeout;
   while (!end_ && Clock::now() < deadline) changed_.WaitFor(mutex_, deadline - Clock::now());
+}
+
+void Membership::InterruptWait() {
+  const base::MutexLock lock(mutex_);
+  ++interrupts_;
+  changed_.NotifyAll();
 }
 
 void Membership::Cancel() {
@@ -355,7 +371,7 @@ void Membership::Run() {
       if (leaving_ || cancelled_) break;
     }
     const bool give_up = options_.reconnect_timeout_ms >= 0 &&
-                         now - alive_at >= std::chrono::milliseconds(options_.reconnect_timeout_ms);
+                         now - alive_at >= BoundedTimeout(options_.reconnect_timeout_ms);
     if (!IsTransientForStream(ended) || give_up) {
       return End(ended.ok() ? absl::UnavailableError("the broker keeps closing the stream")
                             : ended);
@@ -376,7 +392,7 @@ void Membership::Run() {
     const base::MutexLock lock(mutex_);
     left = leaving_;
   }
-  End(left ? absl::OkStatus() : absl::CancelledError("the consumer was cancelled"));
+  End(left ? absl::OkStatus() : ConsumerCancelled());
 }
 
 std::optional<std::pair<std::string, int32_t>> Membership::Identity() const {

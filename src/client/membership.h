@@ -38,7 +38,11 @@ struct GroupPlace {
 };
 using GroupPlaces = std::map<PartitionKey, GroupPlace>;
 
-// Cancel may come from any thread, all else belongs to one.
+inline absl::Status ConsumerCancelled() {
+  return absl::CancelledError("the consumer was cancelled");
+}
+
+// InterruptWait may come from any thread, all else belongs to one.
 class Membership {
  public:
   // What the consumer has to hear of, in this order.
@@ -75,14 +79,19 @@ class Membership {
   // Waits until what was given to Commit is stored. Errors: FAILED_PRECONDITION with STALE_MEMBER;
   // the last one when the time is over.
   absl::Status AwaitCommit(std::chrono::milliseconds timeout);
+  // Whether an offset that was given to Commit may still be stored. Repeats a refused commit when
+  // that is due.
+  bool PollCommit();
   // Gives everything to the others, and waits until the group knows it.
   void Leave(std::chrono::milliseconds timeout);
-  void Cancel();
+  // Makes a running AwaitCommit return CANCELLED.
+  void InterruptWait();
 
  private:
   using Clock = std::chrono::steady_clock;
   class Stream;
 
+  void Cancel();
   void Run();
   absl::Status RunStream(const Broker& broker);
   v1::JoinRequest OpenRequest();
@@ -114,6 +123,7 @@ class Membership {
   News news_ CAIRN_GUARDED_BY(mutex_);
   std::optional<absl::Status> end_ CAIRN_GUARDED_BY(mutex_);
   bool cancelled_ CAIRN_GUARDED_BY(mutex_) = false;
+  uint64_t interrupts_ CAIRN_GUARDED_BY(mutex_) = 0;
   bool leaving_ CAIRN_GUARDED_BY(mutex_) = false;
 
   std::string member_ CAIRN_GUARDED_BY(mutex_);

@@ -77,7 +77,8 @@ absl::Status PartitionSender::Produce(const Record& record, size_t encoded_bytes
       if (budget > 0) context_.budget.Give(budget);  // another thread opened the batch meanwhile
       return absl::OkStatus();
     }
-    const bool waits = context_.options.when_full == WhenFull::kBlock && !InsideCallback();
+    const bool waits =
+        context_.options.when_full == WhenFull::kBlock && CallbackContext() == nullptr;
     if (waits && context_.budget.Take(needed, deadline)) {
       budget = needed;
     } else if (context_.cancelled) {
@@ -412,6 +413,9 @@ void PartitionSender::Refuse(const absl::Status& status) {
     if (!IsDraining()) needs_epoch_ = true;
     retry_.push_back(std::move(batch));
     return;
+  }
+  if (reason == base::reason::kBatchTooLarge || reason == base::reason::kRecordTooLarge) {
+    context_.client->impl().brokers().RefreshIfOlder(context_.options.topic, kLookEvery);
   }
   // Refused for good. Those behind it continue a sequence that now has a hole.
   if (identity_ && reason != base::reason::kDuplicateSequence) needs_epoch_ = true;

@@ -12,6 +12,7 @@
 #include "client/callback.h"
 #include "client/partition_sender.h"
 #include "client/partitioner.h"
+#include "client/timeouts.h"
 
 namespace cairn {
 namespace {
@@ -27,6 +28,8 @@ constexpr size_t kMaxBatchBytes = 32 << 20;
 constexpr int64_t kMaxTimeMs = 24LL * 3600 * 1000;
 // How long closing streams may take before the producer stops waiting for them.
 constexpr auto kCloseTimeout = std::chrono::seconds(5);
+// How often records that are too large make the producer ask for the topic's limits.
+constexpr auto kLimitsAge = std::chrono::milliseconds(200);
 
 absl::Status CheckRange(std::string_view option, int64_t value, int64_t low, int64_t high) {
   if (value >= low && value <= high) return absl::OkStatus();
@@ -66,10 +69,10 @@ int64_t NowMs() {
 class Producer::Impl {
  public:
   Impl(std::unique_ptr<SenderContext> context,
-       std::vector<std::unique_ptr<PartitionSender>> senders, size_t max_record_bytes)
+       std::vector<std::unique_ptr<PartitionSender>> senders)
       : context_(std::move(context)),
         senders_(std::move(senders)),
-        max_record_bytes_(max_record_bytes),
+        buffered_record_bytes_(context_->options.buffer_bytes / 2),
         timer_([this] { RunTimer(); }) {}
 
   ~Impl() {
@@ -92,13 +95,9 @@ class Producer::Impl {
     for (const Header& header : record.headers) {
       size += log::EncodedHeaderSize({.name = header.name, .value = header.value});
     }
-    if (size > max_record_bytes_) [[unlikely]] {
-      return base::MakeError(
-          absl::StatusCode::kInvalidArgument,
-          base::StrCat("the record has ", size, " bytes; topic '", context_->options.topic,
-                       "' accepts at most ", max_record_bytes_),
-          base::reason::kRecordTooLarge,
-          {{"limit_bytes", base::StrCat(max_record_bytes_)}, {"size_bytes", base::StrCat(size)}});
+    const size_t limit_bytes = context_->limits->record_bytes.load(std::memory_order_relaxed);
+    if (size > std::min(limit_bytes, buffered_record_bytes_)) [[unlikely]] {
+      return TooLarge(size, limit_bytes);
     }
     const size_t encoded_bytes = log::MaxEncodedRecordSize(payload, 0) + (size - payload);
     const int64_t timestamp_ms = record.timestamp_ms != 0 ? record.timestamp_ms : NowMs();
@@ -114,7 +113,8 @@ class Producer::Impl {
   }
 
   absl::Status Flush(int64_t timeout_ms) {
-    const SteadyTime deadline = Deadline(timeout_ms);
+    CAIRN_RETURN_IF_ERROR(CheckMayWait());
+    const SteadyTime deadline = client::DeadlineAfter(timeout_ms);
     std::vector<uint64_t> targets;
     targets.reserve(senders_.size());
     for (const auto& sender : senders_) targets.push_back(sender->Seal());
@@ -132,9 +132,11 @@ class Producer::Impl {
   }
 
   absl::Status Close(int64_t timeout_ms) {
+    CAIRN_RETURN_IF_ERROR(CheckMayWait());
+    const SteadyTime deadline = client::DeadlineAfter(timeout_ms);
     absl::Status status = Flush(timeout_ms);
     for (const auto& sender : senders_) sender->FinishStream();
-    WaitForStreams();
+    WaitForStreams(std::min(deadline, std::chrono::steady_clock::now() + kCloseTimeout));
     for (const auto& sender : senders_)
       sender->Abandon(absl::CancelledError("the producer was closed"), IsClosed());
     return status;
@@ -151,13 +153,31 @@ class Producer::Impl {
 
   int32_t partition_count() const { return context_->partition_count; }
 
-  static SteadyTime Deadline(int64_t timeout_ms) {
-    if (timeout_ms < 0) return SteadyTime::max();
-    return std::chrono::steady_clock::now() + std::chrono::milliseconds(timeout_ms);
-  }
-
  private:
   static absl::Status IsClosed() { return absl::FailedPreconditionError("the producer is closed"); }
+
+  absl::Status CheckMayWait() const {
+    if (client::CallbackContext() != context_.get()) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        "Flush and Close cannot be called in a callback of their producer, because they wait for "
+        "it");
+  }
+
+  absl::Status TooLarge(size_t size_bytes, size_t topic_limit_bytes) {
+    const std::string& topic = context_->options.topic;
+    const size_t limit_bytes = std::min(topic_limit_bytes, buffered_record_bytes_);
+    const std::string limiter = size_bytes > topic_limit_bytes
+                                    ? base::StrCat("topic '", topic, "'")
+                                    : std::string("this producer's buffer_bytes");
+    // The topic's limit may have been raised.
+    context_->client->impl().brokers().RefreshIfOlder(topic, kLimitsAge);
+    return base::MakeError(
+        absl::StatusCode::kInvalidArgument,
+        base::StrCat("the record has ", size_bytes, " bytes; ", limiter, " accepts at most ",
+                     limit_bytes),
+        base::reason::kRecordTooLarge,
+        {{"limit_bytes", base::StrCat(limit_bytes)}, {"size_bytes", base::StrCat(size_bytes)}});
+  }
 
   int32_t Choose(const Record& record) {
     const ProducerOptions& options = context_->options;
@@ -183,8 +203,7 @@ class Producer::Impl {
     return true;
   }
 
-  void WaitForStreams() {
-    const SteadyTime deadline = std::chrono::steady_clock::now() + kCloseTimeout;
+  void WaitForStreams(SteadyTime deadline) {
     base::MutexLock lock(context_->settled_mutex);
     for (size_t i = 0; i < senders_.size();) {
       if (senders_[i]->StreamClosed()) {
@@ -224,7 +243,7 @@ class Producer::Impl {
 
   const std::unique_ptr<SenderContext> context_;
   const std::vector<std::unique_ptr<PartitionSender>> senders_;
-  const size_t max_record_bytes_;
+  const size_t buffered_record_bytes_;  // the largest record for which the buffer has room
   std::thread timer_;
 };
 
@@ -254,25 +273,23 @@ absl::StatusOr<std::unique_ptr<Producer>> Producer::Create(std::shared_ptr<Clien
   if (options.idempotent) {
     CAIRN_ASSIGN_OR_RETURN(identity, client::AllocateProducerId(client->impl(), options.topic));
   }
-  constexpr int64_t kDefaultMaxRecordBytes = 1 << 20;
-  const auto max_batch_bytes =
-      static_cast<size_t>(topic.settings.max_batch_bytes.value_or(int64_t{8} << 20));
-  const auto max_record_bytes =
-      static_cast<size_t>(topic.settings.max_record_bytes.value_or(kDefaultMaxRecordBytes));
+  const auto limits = client->impl().brokers().LimitsOf(options.topic);
+  const size_t max_batch_bytes = limits->batch_bytes;
+  const size_t max_record_bytes = limits->record_bytes;
   const size_t batch_bytes = std::min(options.batch_bytes, max_batch_bytes);
   // One record always fits, whatever the topic allows.
   options.buffer_bytes =
       std::max(options.buffer_bytes, log::MaxEncodedRecordSize(max_record_bytes, 0) * 2);
 
-  auto context =
-      std::make_unique<SenderContext>(std::move(client), std::move(options), topic.partition_count);
+  auto context = std::make_unique<SenderContext>(std::move(client), std::move(options),
+                                                 topic.partition_count, limits);
   std::vector<std::unique_ptr<PartitionSender>> senders;
   senders.reserve(static_cast<size_t>(topic.partition_count));
   for (int32_t i = 0; i < topic.partition_count; ++i) {
     senders.push_back(std::make_unique<PartitionSender>(*context, i, identity, batch_bytes));
   }
-  return std::unique_ptr<Producer>(new Producer(
-      std::make_unique<Impl>(std::move(context), std::move(senders), max_record_bytes)));
+  return std::unique_ptr<Producer>(
+      new Producer(std::make_unique<Impl>(std::move(context), std::move(senders))));
 }
 
 Producer::Producer(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -286,7 +303,7 @@ absl::Status Producer::Produce(const Record& record, DeliveryCallback done) {
 }
 absl::Status Producer::ProduceFor(const Record& record, std::chrono::milliseconds timeout,
                                   DeliveryCallback done) {
-  return impl_->Produce(record, Impl::Deadline(timeout.count()), std::move(done));
+  return impl_->Produce(record, client::DeadlineAfter(timeout.count()), std::move(done));
 }
 void Producer::Cancel() { impl_->Cancel(); }
 absl::Status Producer::Flush(int64_t timeout_ms) { return impl_->Flush(timeout_ms); }

@@ -298,6 +298,17 @@ TEST(ProducerTest, KeepsEachKeyInOnePartition) {
   EXPECT_GT(used.size(), 4u);
 }
 
+TEST(ProducerTest, ACallbackCannotWaitForItsOwnProducer) {
+  const ScriptedBroker broker(StoreAll);
+  TestRun run(broker);
+  Producer& producer = run.producer();
+  absl::Status closed;
+  ASSERT_TRUE(
+      producer.Produce({.value = "1"}, [&](const auto&) { closed = producer.Close(); }).ok());
+  EXPECT_EQ(producer.Flush(), absl::OkStatus());
+  EXPECT_TRUE(absl::IsFailedPrecondition(closed)) << closed;
+}
+
 TEST(ProducerTest, NamesAnUnknownTopicAndAWrongOption) {
   const ScriptedBroker broker(StoreAll);
   const auto client = Client::Create({.address = broker.address()});

@@ -155,6 +155,25 @@ TEST_F(ReadersTest, AnOffsetOfADeletedTopicIsNotCommitted) {
   for (const auto& offset : left.offsets()) EXPECT_FALSE(offset.has_offset());
 }
 
+TEST_F(ReadersTest, ARunningProducerFollowsTheSizeLimitsOfItsTopic) {
+  Admin admin(Client::Create({.address = server_->address()}).value());
+  ASSERT_TRUE(CreateTopic("sized").ok());
+  const auto producer = Producer::Create(client_, {.topic = "sized"}).value();
+  const auto stores = [&producer](int count, size_t bytes) {
+    absl::Status status;
+    for (int i = 0; i < count; ++i)
+      status.Update(producer->Produce({.value = std::string(bytes, 'x')}));
+    status.Update(producer->Flush());
+    return status.ok();
+  };
+  ASSERT_TRUE(
+      admin.AlterTopic("sized", {.max_record_bytes = 2'000, .max_batch_bytes = 10'000}).ok());
+  EXPECT_TRUE(Await([&] { return stores(1'000, 500); }));
+  EXPECT_FALSE(stores(1, 5'000));
+  ASSERT_TRUE(admin.AlterTopic("sized", {.max_record_bytes = 6'000}).ok());
+  EXPECT_TRUE(Await([&] { return stores(1, 5'000); }));
+}
+
 TEST_F(ReadersTest, AProgramMayKeepTheOffsetsOfItsGroup) {
   ASSERT_TRUE(CreateTopic("orders").ok());
   Fill("orders", "x", 10);

@@ -15,21 +15,24 @@
 #include "client/client_impl.h"
 #include "client/open_calls.h"
 #include "client/pending_batch.h"
+#include "client/topic_limits.h"
 
 namespace cairn::client {
 
 // Outlives them and their streams. Thread-safe.
 struct SenderContext {
   SenderContext(std::shared_ptr<Client> its_client, ProducerOptions its_options,
-                int32_t its_partition_count)
+                int32_t its_partition_count, std::shared_ptr<const TopicLimits> its_limits)
       : client(std::move(its_client)),
         options(std::move(its_options)),
         partition_count(its_partition_count),
+        limits(std::move(its_limits)),
         budget(options.buffer_bytes) {}
 
   const std::shared_ptr<Client> client;
   const ProducerOptions options;
   const int32_t partition_count;
+  const std::shared_ptr<const TopicLimits> limits;  // shared with Brokers
   BufferBudget budget;
   const std::shared_ptr<OpenCalls> open_calls = std::make_shared<OpenCalls>();
 

@@ -2,6 +2,7 @@
 // declare them.
 #include <grpcpp/channel.h>
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <thread>
@@ -28,8 +29,9 @@ absl::StatusOr<ProducerIdentity> AllocateProducerId(const Client::Impl& client,
                                                     const std::string& topic) {
   v1::AllocateProducerIdRequest request;
   request.set_topic(topic);
-  CAIRN_ASSIGN_OR_RETURN(const auto response,
-                         AskAnyNode(client, &v1::Admin::Stub::AllocateProducerId, request));
+  CAIRN_ASSIGN_OR_RETURN(
+      const auto response,
+      AskAnyNode(client, &v1::Admin::Stub::AllocateProducerId, request, Repeatable::kYes));
   return ProducerIdentity{.id = response.producer_id(), .epoch = response.epoch()};
 }
 
@@ -101,7 +103,7 @@ absl::StatusOr<LogRange> TopicRanges::Of(int32_t partition, RangeUse use) {
     }
     if (attempt < kQuickTries) continue;  // the leader was only learned now
     const auto pause = BackOff(attempt);
-    if (std::chrono::system_clock::now() + pause >= deadline) return error;
+    if (std::chrono::system_clock::now() + pause >= std::min(deadline, waits_until_)) return error;
     std::this_thread::sleep_for(pause);
   }
 }

@@ -5,6 +5,7 @@
 // do not advance. Thread-compatible.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -26,6 +27,9 @@ class TopicRanges {
   TopicRanges(const Client::Impl& client, std::string topic, Isolation isolation)
       : client_(client), topic_(std::move(topic)), isolation_(isolation) {}
 
+  // After this time, `Of` no longer waits for a partition to get a leader.
+  void StopWaitingAt(std::chrono::system_clock::time_point time) { waits_until_ = time; }
+
   // As DescribeRange.
   absl::StatusOr<LogRange> Of(int32_t partition, RangeUse use);
 
@@ -34,6 +38,7 @@ class TopicRanges {
   const std::string topic_;
   const Isolation isolation_;
   std::map<int32_t, LogRange> known_;
+  std::chrono::system_clock::time_point waits_until_ = std::chrono::system_clock::time_point::max();
 };
 
 // The range in a row of DescribeTopic, which the node at `address` has sent.

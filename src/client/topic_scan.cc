@@ -5,6 +5,8 @@
 #include <optional>
 #include <utility>
 
+#include "client/timeouts.h"
+
 namespace cairn::client {
 
 TopicScan::TopicScan(std::shared_ptr<Client> client, ConsumerOptions options,
@@ -36,8 +38,7 @@ TopicScan::Result TopicScan::Next(GroupRecord& record, int64_t timeout_ms) {
     if (timeout_ms == 0) return Result::kTimeout;
 
     if (!deadline) {
-      deadline = timeout_ms < 0 ? Wakeup::Clock::time_point::max()
-                                : Wakeup::Clock::now() + std::chrono::milliseconds(timeout_ms);
+      deadline = DeadlineAfter(timeout_ms);
     } else if (Wakeup::Clock::now() >= *deadline) {
       return Result::kTimeout;
     } else {

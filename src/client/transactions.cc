@@ -18,9 +18,11 @@
 #include "client/any_node_call.h"
 #include "client/client_impl.h"
 #include "client/group_positions.h"
+#include "client/log.h"
 #include "client/partitioner.h"
 #include "grpcpp/channel.h"
 #include "log/records.h"
+#include "log/v1/log.grpc.pb.h"
 
 namespace cairn {
 namespace {
@@ -51,6 +53,22 @@ absl::StatusOr<Response> CallTransactions(
       return status;
     std::this_thread::sleep_for(pause);
   }
+}
+
+// The errors after which an application is told to call Commit again.
+bool InvitesAnotherCommit(const absl::Status& status) {
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+}
+
+// A producer may not describe a topic for a long time, and must outlive the node that it was given.
+void DiscoverNodes(const Client& client) {
+  const auto nodes = client::AskAnyNode(client.impl(), &logapi::v1::Log::Stub::GetServers,
+                                        logapi::v1::GetServersRequest());
+  if (!nodes.ok()) {
+    return client::Log(LogLevel::kInfo,
+                       base::StrCat("cannot list the nodes: ", nodes.status().message()));
+  }
+  for (const auto& node : nodes->servers()) client.impl().brokers().LearnNode(node.rpc_addr());
 }
 
 std::string TransactionField(const std::string& id) {
@@ -102,7 +120,7 @@ class TransactionalProducer::Impl {
 
   absl::Status Produce(const std::string& topic, const Record& record,
                        std::optional<int32_t> partition) {
-    if (committing_)
+    if (committing_ && failure_.ok())
       return absl::FailedPreconditionError(
           "the last Commit has not finished; call Commit or Abort");
     if (failure_.ok()) failure_ = Add(topic, record, partition);
@@ -110,16 +128,25 @@ class TransactionalProducer::Impl {
   }
 
   absl::Status Commit(client::GroupPositions* positions) {
-    if (failure_.ok() && !committing_) failure_ = Prepare(positions);
+    if (InvitesAnotherCommit(failure_)) {
+      return absl::AbortedError(base::StrCat(
+          "a Produce of this transaction has failed; call Abort: ", failure_.message()));
+    }
+    if (failure_.ok() && !committing_) failure_ = TakeOffsets(positions);
     if (!failure_.ok()) return failure_;
+
     committing_ = true;
+    if (absl::Status prepared = Prepare(); !prepared.ok()) {
+      if (!InvitesAnotherCommit(prepared)) failure_ = prepared;
+      return prepared;
+    }
     CAIRN_RETURN_IF_ERROR(End(true));
     if (positions != nullptr) positions->OnCommitted(offsets_);
     return absl::OkStatus();
   }
 
   absl::Status Abort(client::GroupPositions* positions) {
-    if (failure_.ok() && !committing_)
+    if (failure_.ok() && !prepared_)
       failure_ = absl::AbortedError("the transaction is being aborted; call Abort");
     CAIRN_RETURN_IF_ERROR(End(false));
     return positions == nullptr ? absl::OkStatus() : positions->Rewind();
@@ -189,12 +216,20 @@ class TransactionalProducer::Impl {
     return absl::OkStatus();
   }
 
-  absl::Status Prepare(client::GroupPositions* positions) {
+  absl::Status TakeOffsets(client::GroupPositions* positions) {
     offsets_.Clear();
-    if (positions != nullptr) CAIRN_RETURN_IF_ERROR(positions->AddTo(offsets_));
+    return positions == nullptr ? absl::OkStatus() : positions->AddTo(offsets_);
+  }
+
+  // It can be repeated, because the records keep their sequences.
+  absl::Status Prepare() {
+    if (prepared_) return absl::OkStatus();
     CAIRN_RETURN_IF_ERROR(Send());
-    if (offsets_.offsets().empty()) return absl::OkStatus();
-    return CallInTransaction(&TransactionsStub::WriteOffsets, offsets_).status();
+    if (!offsets_.offsets().empty()) {
+      CAIRN_RETURN_IF_ERROR(CallInTransaction(&TransactionsStub::WriteOffsets, offsets_).status());
+    }
+    prepared_ = true;
+    return absl::OkStatus();
   }
 
   absl::Status End(bool commit) {
@@ -206,7 +241,7 @@ class TransactionalProducer::Impl {
       producer_ = response.producer();
     }
     if (!failure_.ok()) topics_.clear();  // a topic may have been created again
-    open_ = committing_ = false;
+    open_ = committing_ = prepared_ = false;
     failure_ = absl::OkStatus();
     partitions_.clear();
     unsent_.Clear();
@@ -223,7 +258,8 @@ class TransactionalProducer::Impl {
   // Of the current transaction.
   bool open_ = false;  // the cluster may know it
   bool committing_ = false;
-  absl::Status failure_;  // it can only be aborted
+  bool prepared_ = false;  // all records and offsets are written
+  absl::Status failure_;   // it can only be aborted
   std::map<std::pair<std::string, int32_t>, Partition> partitions_;
   v1::WriteRecordsRequest unsent_;
   size_t unsent_bytes_ = 0;
@@ -237,6 +273,7 @@ absl::StatusOr<std::unique_ptr<TransactionalProducer>> TransactionalProducer::Cr
   request.set_timeout_ms(options.timeout_ms);
   CAIRN_ASSIGN_OR_RETURN(const auto response,
                          CallTransactions(*client, &TransactionsStub::InitProducer, request));
+  DiscoverNodes(*client);
   return std::unique_ptr<TransactionalProducer>(new TransactionalProducer(
       std::make_unique<Impl>(std::move(client), request.id(), response.producer())));
 }

@@ -32,6 +32,7 @@ class TransactionsTest : public ServerFixture {
   ServerConfig Config() override {
     ServerConfig config = ServerFixture::Config();
     config.group_initial_delay_ms = 0;
+    config.rpc_port = static_cast<uint16_t>(port_);
     return config;
   }
 
@@ -70,6 +71,7 @@ class TransactionsTest : public ServerFixture {
   }
 
   std::shared_ptr<Client> client_;
+  int port_ = 0;  // of the next start
 };
 
 TEST_F(TransactionsTest, ReadersWaitForAnOpenTransactionAndSkipAnAbortedOneAlsoAfterARestart) {
@@ -87,6 +89,23 @@ TEST_F(TransactionsTest, ReadersWaitForAnOpenTransactionAndSkipAnAbortedOneAlsoA
   client_ = Client::Create({.address = server_->address()}).value();
   EXPECT_THAT(Keys(), ElementsAre("a", "b", "", "c"));
   EXPECT_THAT(Keys(Isolation::kUncommitted), ElementsAre("a", "b", "sent", "", "c"));
+}
+
+TEST_F(TransactionsTest, ACommitThatFailedInAnOutageSucceedsWhenItIsRepeated) {
+  const std::string address = server_->address();
+  const auto impatient = Client::Create({.address = address, .timeout_ms = 2'000}).value();
+  const auto producer = TransactionalProducer::Create(impatient, {.id = "billing"}).value();
+  const auto unlucky = TransactionalProducer::Create(impatient, {.id = "unlucky"}).value();
+  Open(*producer);
+  server_.reset();
+  EXPECT_FALSE(producer->Commit().ok());
+  EXPECT_FALSE(unlucky->Produce("out", {.key = "lost"}).ok());
+  EXPECT_TRUE(absl::IsAborted(unlucky->Commit())) << "repeating it would never help";
+
+  port_ = std::stoi(address.substr(address.rfind(':') + 1));
+  StartServer();
+  EXPECT_TRUE(Await([&] { return producer->Commit().ok(); }));
+  EXPECT_THAT(Keys(), ElementsAre("sent", "unsent"));
 }
 
 TEST_F(TransactionsTest, ANewInstanceFencesTheOldOne) {

@@ -213,9 +213,11 @@ class JoinStream final
     if (finished_) return work;
     const bool ends = broken_ || draining_ || end_status_ || (reads_done_ && !reading_);
     if (ends && session_ != nullptr && !std::exchange(leaving_, true)) {
-      // A client that is sent elsewhere goes on there as the same member.
-      work.leave = draining_ && !broken_ && !end_status_ ? MemberSession::Leaving::kMayComeBack
-                                                         : MemberSession::Leaving::kAtOnce;
+      // A client that is sent elsewhere, or needs a new token, continues as the same member.
+      const bool reopens =
+          end_status_ ? base::HasReason(*end_status_, base::reason::kTokenExpired) : draining_;
+      work.leave = reopens && !broken_ ? MemberSession::Leaving::kMayComeBack
+                                       : MemberSession::Leaving::kAtOnce;
     }
     if (!writing_ && !to_write_.empty() && !broken_) {
       response_ = std::move(to_write_.front());

@@ -65,6 +65,10 @@ void StartResetOffsets(const ServiceContext& context, const CallReport& report,
     return done(absl::InvalidArgumentError(
         "specify the new position: `earliest`, `latest`, `offset`, `timestamp_ms` or `last`"));
   }
+  if ((request.has_earliest() && !request.earliest()) ||
+      (request.has_latest() && !request.latest())) {
+    return done(absl::InvalidArgumentError("`earliest` and `latest` must be true or omitted"));
+  }
   if (request.to_case() == ResetOffsetsRequest::kTimestampMs && request.timestamp_ms() < 0) {
     return done(absl::InvalidArgumentError(
         base::StrCat("`timestamp_ms` is ", request.timestamp_ms(), "; expected 0 or more")));
