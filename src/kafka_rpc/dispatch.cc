@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "cluster/node/health_check.h"
 #include "kafka_rpc/gateway/pass_on.h"
 #include "kafka_rpc/handlers.h"
 #include "kafka_rpc/repeats.h"
@@ -137,6 +138,15 @@ constexpr bool AllAreKnown() {
 }
 static_assert(AllAreKnown(), "only messages that src/kafka can read are served");
 
+// All brokers of a gateway have one address, so its client reaches another node only on a new
+// connection. A young connection stays, because there may be no better node.
+bool MustReconnect(const Services& services, const Call& call) {
+  constexpr int64_t kMinConnectionAgeNs = 5'000'000'000;
+  if (services.gateway == nullptr) return false;
+  const bool is_young = call.start_ns() - call.origin().opened_ns < kMinConnectionAgeNs;
+  return !is_young && services.node.health().IsCutOff();
+}
+
 }  // namespace
 
 std::span<const ServedApi> ServedApis() { return kServed; }
@@ -155,6 +165,8 @@ bool IsPassedOn(int16_t api) {
 }
 
 void Dispatch(const Services& services, const CallPtr& call) {
+  if (MustReconnect(services, *call)) return call->Refuse("this node is cut off from the cluster");
+
   const kafka::RequestHeader& header = call->header();
   for (const Row& row : kRows) {
     if (static_cast<int16_t>(row.served.key) != header.key) continue;

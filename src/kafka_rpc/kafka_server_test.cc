@@ -249,7 +249,7 @@ TEST_F(KafkaServerTest, APartitionWithoutRoomInTheAnswerIsNotAtItsEnd) {
   EXPECT_FALSE(first.records->received.empty());
   EXPECT_TRUE(second.records->received.empty());
   EXPECT_EQ(second.high_watermark, 1);
-  EXPECT_EQ(second.stable_offset, kafka::kNoOffset);
+  EXPECT_EQ(second.stable_offset, 1) << "as in Kafka; aiokafka takes -1 for the end";
   EXPECT_EQ((*client.Call<kafka::FetchResponse>(FetchOf("orders", 1), 12))
                 ->topics[0]
                 .partitions[0]

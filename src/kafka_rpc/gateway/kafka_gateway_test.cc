@@ -161,13 +161,13 @@ TEST_F(KafkaGatewayTest, AFetchThatCannotWaitReportsTheEndsOfAllPartitions) {
   for (int32_t i = 0; i < kPartitions; ++i) fetch.topics[0].partitions.push_back({.partition = i});
 
   // Each attempt has a new connection, so that its node has forgotten the ends. A slow leader may
-  // leave one unknown.
+  // cause an error.
   for (const std::string& gateway : gateways_) {
     EXPECT_TRUE(Await([&] {
       const auto answer = TestClient(gateway).Call<kafka::FetchResponse>(fetch, 11);
-      return std::ranges::all_of(answer->response.topics.at(0).partitions, [](const auto& one) {
-        return one.error == 0 && one.high_watermark == 0;
-      });
+      const auto& partitions = answer->response.topics.at(0).partitions;
+      for (const auto& one : partitions) EXPECT_TRUE(one.error != 0 || one.high_watermark == 0);
+      return std::ranges::all_of(partitions, [](const auto& one) { return one.error == 0; });
     }));
   }
 }

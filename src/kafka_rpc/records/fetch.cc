@@ -414,7 +414,6 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     if (timer_ != 0) call_->loop().Cancel(timer_);
   }
 
-  // Some clients (aiokafka) take an unknown high watermark for the end of an empty log.
   void Finish() {
     CAIRN_DCHECK_ON(call_->loop());
     if (has_ended()) return;
@@ -424,9 +423,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     for (FetchPart& part : parts_) {
       const bool needs_end =
           IsElsewhere(part) && part.entries.empty() && part.error == ErrorCode::kNone;
-      if (needs_end && !part.target.partition->Find(broker::LogPlace::End()).ok()) {
-        unknown.push_back(&part);
-      }
+      if (needs_end && !FetchReader::HasEndsToReport(part)) unknown.push_back(&part);
     }
     if (unknown.empty() || call_->abandoned()) return Respond();
 

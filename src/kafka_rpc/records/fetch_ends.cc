@@ -9,7 +9,7 @@ namespace cairn::kafka_rpc {
 namespace {
 
 // While a leader does not answer, the records of the other partitions are this late.
-constexpr int64_t kEndsWaitNs = 100'000'000;
+constexpr int64_t kEndsWaitNs = 500'000'000;
 
 // Its timer owns it.
 struct EndsWait {
@@ -42,7 +42,7 @@ void AwaitEnds(env::Executor& loop, const std::vector<FetchPart*>& parts,
       pending->End();
     });
   };
-  // After an error, the response reports that the end is unknown.
+  // After an error, the response has a retriable error for the partition.
   for (const FetchPart* const part : parts) {
     part->target.partition->AwaitPlace(broker::LogPlace::End(), broker::EndIs::kKnown, on_answer);
   }

@@ -237,19 +237,35 @@ FetchEnds FetchReader::EndsOf(const broker::Partition& partition, Offset log_sta
           .stable_offset = static_cast<int64_t>(stable.value())};
 }
 
+// With an end from before its own start, a client would think that it has read everything.
+bool FetchReader::HasEndsToReport(const FetchPart& part) {
+  const broker::Partition& partition = *part.target.partition;
+  if (partition.Find(broker::LogPlace::End()).ok()) return true;
+
+  const auto end = static_cast<int64_t>(partition.high_watermark().value());
+  const int64_t reported = part.slot->sent.value_or(FetchEnds()).stable_offset;
+  return part.asked.offset < end || (reported != kafka::kNoOffset && reported <= end);
+}
+
 void FetchReader::FinishEmpty(FetchPart& part, bool is_elsewhere) const {
-  // The end of a log on another node is reported as unknown, not as an old value. With an old
-  // value, clients would think that they have read everything.
   if (is_elsewhere) {
     const broker::Partition& partition = *part.target.partition;
-    part.ends = partition.Find(broker::LogPlace::End()).ok()
+    part.ends = HasEndsToReport(part)
                     ? EndsOf(partition, partition.log_start(), partition.high_watermark())
                     : FetchEnds();
+    // Kafka reports an unknown end only with an error. Otherwise aiokafka takes the log for empty.
+    if (part.ends == FetchEnds() && part.error == kafka::ErrorCode::kNone) {
+      part.error = kafka::ErrorCode::kNotLeader;
+    }
   }
+
   // There may be records that have no room or come later. Some clients (brod) would take the
   // records below the stable offset for removed by compaction, and skip them. Others (librdkafka)
-  // take a stable offset at their position for the end.
-  if (part.error == kafka::ErrorCode::kNone && part.asked.offset < part.ends.stable_offset) {
+  // take a stable offset at their position for the end. Beside the records of another partition,
+  // Kafka reports the stable offset, too, and aiokafka relies on it.
+  const bool is_all_empty = bytes_ == 0;
+  if (is_all_empty && part.error == kafka::ErrorCode::kNone &&
+      part.asked.offset < part.ends.stable_offset) {
     part.ends.stable_offset = kafka::kNoOffset;
   }
 }

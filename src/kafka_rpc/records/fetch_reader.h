@@ -68,6 +68,8 @@ class FetchReader {
   void EndPass();
 
   void DropRecords(FetchPart& part);
+  // For a part on another node, whose ends may be unknown or old. Only on the loop.
+  static bool HasEndsToReport(const FetchPart& part);
   // Sets the ends of a part that has no records.
   void FinishEmpty(FetchPart& part, bool is_elsewhere) const;
   // The end of the local log, including uncommitted records.

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "broker/topic.h"
-#include "cluster/node/health_check.h"
 #include "groups/groups_topic.h"
 #include "kafka_rpc/changes.h"
 #include "kafka_rpc/handlers.h"
@@ -187,20 +186,9 @@ Creations TopicsToMake(const Services& services, const Call& call, const Metadat
   return names;
 }
 
-// All brokers of a gateway have one address, so its client reaches another node only on a new
-// connection. A young connection stays, because there may be no better node.
-bool MustReconnect(const Services& services, const Call& call) {
-  constexpr int64_t kMinConnectionAgeNs = 5'000'000'000;
-  if (services.gateway == nullptr) return false;
-  const bool is_young = call.start_ns() - call.origin().opened_ns < kMinConnectionAgeNs;
-  return !is_young && services.node.health().IsCutOff();
-}
-
 }  // namespace
 
 void Handle(const Services& services, const CallPtr& call, MetadataRequest request) {
-  if (MustReconnect(services, *call)) return call->Refuse("this node is cut off from the cluster");
-
   auto names = TopicsToMake(services, *call, request);
   if (names.started.empty()) return Tell(services, call, request, names);
   const auto creation = std::make_shared<AutoCreation>();

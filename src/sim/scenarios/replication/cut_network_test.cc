@@ -104,11 +104,15 @@ TEST_F(CutNetworkTest, AGatewayThatIsCutOffClosesItsConnections) {
   };
   const auto lonely = connect(0);
   const auto healthy = connect(1);
+  // Some clients have separate connections that never ask for metadata.
+  const auto of_group = connect(0);
   ASSERT_TRUE(gets_metadata(*lonely) && gets_metadata(*healthy));
 
   CutOff(0);
   world_.fabric.RunFor(10 * kSecond);
+  of_group->Send<kafka::HeartbeatResponse>(kafka::HeartbeatRequest(), 0, [](auto) {});
   EXPECT_FALSE(gets_metadata(*lonely));
+  EXPECT_TRUE(of_group->broken());
   EXPECT_TRUE(gets_metadata(*healthy));
   EXPECT_TRUE(gets_metadata(*connect(0)));
 }
