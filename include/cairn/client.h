@@ -17,7 +17,7 @@
 namespace cairn {
 
 // PEM files. With ca_file set the connection uses TLS; with cert_file and key_file the client shows
-// who it is.
+// who it is. They are read once, so create a new Client after a certificate is renewed.
 struct TlsFiles {
   std::string ca_file = {};
   std::string cert_file = {};

@@ -238,6 +238,7 @@ bool BrokerCopier::CopyOnce() {
   const int32_t share = total_bytes / static_cast<int32_t>(ready.size());
   auto fetched = Fetch(kafka_, routes, offsets,
                        {kCopyWaitMs, std::max(share, kMinPartitionFetchBytes), total_bytes});
+  AnnounceRecords(ready, fetched);
   const int64_t now_ms = context_.NowMs();
   uint64_t bytes = 0;
   std::vector<FetchOutcome> outcomes(ready.size(), FetchOutcome::kIdle);
@@ -268,6 +269,22 @@ bool BrokerCopier::CopyOnce() {
     context_.stop().Pause(pause_ms);
   }
   return true;
+}
+
+// One call covers a whole backlog, so that it does not slow down the copy.
+void BrokerCopier::AnnounceRecords(const std::vector<Cursor*>& cursors,
+                                   const std::vector<absl::StatusOr<Fetched>>& fetched) {
+  bool has_new_records = false;
+  for (size_t i = 0; i < cursors.size(); ++i) {
+    if (!fetched[i].ok() || fetched[i]->chunk.batches.empty()) continue;
+    if (std::cmp_greater(fetched[i]->chunk.next, cursors[i]->announced_end)) has_new_records = true;
+  }
+  if (!has_new_records || !dependencies_.before_records) return;
+
+  dependencies_.before_records();
+  for (size_t i = 0; i < cursors.size(); ++i) {
+    if (fetched[i].ok()) cursors[i]->announced_end = fetched[i]->high_watermark;
+  }
 }
 
 absl::Status BrokerCopier::CopyChunk(Cursor& cursor, Chunk chunk) {

@@ -44,6 +44,7 @@ class BrokerCopier {
     RateLimit& rate;
     // Called when the routes or topics may be out of date.
     std::function<void()> on_stale;
+    std::function<void()> before_records = nullptr;  // see FollowOptions
   };
 
   explicit BrokerCopier(Dependencies dependencies);
@@ -67,6 +68,7 @@ class BrokerCopier {
     bool has_gaps = false;
     bool may_lack_tombstones = false;
     int64_t compare_at_ms = 0;  // the earliest time for the next CheckTombstones
+    int64_t announced_end = 0;  // the source's end before the last call of before_records
   };
 
   void Run();
@@ -80,6 +82,8 @@ class BrokerCopier {
   void Resume(Cursor& cursor, const Tail& tail);
   // Returns false if no partition is ready.
   bool CopyOnce();
+  void AnnounceRecords(const std::vector<Cursor*>& cursors,
+                       const std::vector<absl::StatusOr<Fetched>>& fetched);
   absl::Status CopyChunk(Cursor& cursor, Chunk chunk);
   absl::Status CheckTombstones(Cursor& cursor, const Chunk& chunk);
   void Append(Cursor& cursor, log::StoredBatch batch);

@@ -69,8 +69,8 @@ absl::Status Mirror::Refresh() {
   auto assignments = Assign(*std::move(topics));
   for (const auto& [address, partitions] : assignments) {
     if (copiers_.contains(address)) continue;
-    copiers_[address] = std::make_unique<BrokerCopier>(
-        BrokerCopier::Dependencies{context_, notes_, rate_, [this] { is_stale_ = true; }});
+    copiers_[address] = std::make_unique<BrokerCopier>(BrokerCopier::Dependencies{
+        context_, notes_, rate_, [this] { is_stale_ = true; }, options_.before_records});
   }
   for (const auto& [address, copier] : copiers_) copier->Assign(std::move(assignments[address]));
   std::erase_if(copiers_, [](const auto& entry) { return entry.second->is_idle(); });

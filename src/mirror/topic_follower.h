@@ -38,6 +38,9 @@ struct FollowOptions {
   // Sees the result of each refresh before a record of it is copied, and the topics that this
   // cluster had before it. It may hold a topic back with an error, or remove it. May be null.
   std::function<void(FollowedTopics&, const std::vector<broker::TopicInfo>&)> admit = nullptr;
+  // Called between the fetch of records and their copy, unless an earlier call has already come
+  // after their append at the source. Any thread; may be null.
+  std::function<void()> before_records = nullptr;
 };
 
 class TopicFollower {

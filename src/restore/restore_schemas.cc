@@ -69,6 +69,7 @@ class SchemaRestore {
       if (!topic.refused && topic.archived.name != broker::kSchemasTopic)
         open.insert(topic.archived.id.ToString());
     }
+    const std::set<std::string> all = open;
     CAIRN_ASSIGN_OR_RETURN(auto saved, FindSavedSchemas(store_, work_.cluster, open));
     std::erase_if(
         saved, [](const SavedSchemas& one) { return one.bundle.ok() && !one.bundle->has_value(); });
@@ -82,10 +83,18 @@ class SchemaRestore {
       if (one.bundle.ok())
         CAIRN_RETURN_IF_ERROR(Bring(**one.bundle, one.topic_ids, schemas::SubjectScope::kOfTopics));
     }
-    return absl::OkStatus();
+    if (!choice_.until_ms) return absl::OkStatus();
+
+    // The objects have no times, so any of them may have the schemas of that moment.
+    return ForEachSavedSchemas(store_, work_.cluster, all, [this](const SavedSchemas& one) {
+      if (!one.bundle.ok()) work_.warnings.emplace_back(one.bundle.status().message());
+      if (!one.bundle.ok() || !one.bundle->has_value()) return absl::OkStatus();
+      return BringEarlier(**one.bundle, one.topic_ids);
+    });
   }
 
  private:
+  enum class Age : uint8_t { kLatest, kEarlier };  // of a bundle
   // Of _schemas.
   enum class State : uint8_t {
     kNotCopied,
@@ -194,7 +203,8 @@ class SchemaRestore {
     CAIRN_ASSIGN_OR_RETURN(const auto chain, backup::PlanChain(store_, folder, std::nullopt));
     if (chain.may_lack_keys || chain.objects.empty())
       work_.warnings.emplace_back("the stored copy of _schemas may be incomplete");
-    const int64_t deleted_ms = LastWriteOfDeletedMs(ids);
+    const int64_t deleted_ms =
+        std::min(LastWriteOfDeletedMs(ids), choice_.until_ms.value_or(INT64_MAX));
     StoredRegistry registry(deleted_ms);
     CAIRN_RETURN_IF_ERROR(ReadChain(chain, registry));
     if (const std::string problem = registry.current.Problem(); !problem.empty())
@@ -206,33 +216,38 @@ class SchemaRestore {
                                                           : schemas::SubjectScope::kOfTopics));
     if (deleted_ms == INT64_MAX) return absl::OkStatus();
     if (!registry.undeleted_keys.empty())
-      CAIRN_RETURN_IF_ERROR(BringForDeleted(registry.undeleted, current.last_id, ids));
+      CAIRN_RETURN_IF_ERROR(BringUndeleted(registry.undeleted, current.last_id, ids));
 
     CAIRN_ASSIGN_OR_RETURN(const auto replaced,
                            backup::PlanReplacedCopies(store_, folder, deleted_ms));
     for (const backup::ChainPlan& copy : replaced) {
       StoredRegistry earlier(deleted_ms);
       CAIRN_RETURN_IF_ERROR(ReadChain(copy, earlier));
-      CAIRN_RETURN_IF_ERROR(BringForDeleted(earlier.undeleted, current.last_id, ids));
+      CAIRN_RETURN_IF_ERROR(BringUndeleted(earlier.undeleted, current.last_id, ids));
     }
     return absl::OkStatus();
   }
 
-  absl::Status BringForDeleted(const schemas::SchemaTable& table, int32_t last_id,
-                               const std::set<std::string>& ids) {
-    std::set<std::string> deleted_ids;
-    for (const size_t i : IndexesOf(ids)) {
-      const TopicWork& one = work_.topics[i];
-      if (one.was_deleted && !one.refused) deleted_ids.insert(one.archived.id.ToString());
-    }
-
+  absl::Status BringUndeleted(const schemas::SchemaTable& table, int32_t last_id,
+                              const std::set<std::string>& ids) {
     schemas::Bundle bundle = BundleOf(table);
     bundle.last_id = last_id;
-    return Bring(bundle, deleted_ids, schemas::SubjectScope::kOfTopics);
+    return BringEarlier(bundle, ids);
+  }
+
+  // For the topics that are restored as they were before the latest backup.
+  absl::Status BringEarlier(const schemas::Bundle& bundle, const std::set<std::string>& ids) {
+    std::set<std::string> earlier_ids;
+    for (const size_t i : IndexesOf(ids)) {
+      const TopicWork& one = work_.topics[i];
+      const bool is_earlier = one.was_deleted || choice_.until_ms.has_value();
+      if (is_earlier && !one.refused) earlier_ids.insert(one.archived.id.ToString());
+    }
+    return Bring(bundle, earlier_ids, schemas::SubjectScope::kOfTopics, Age::kEarlier);
   }
 
   absl::Status Bring(const schemas::Bundle& bundle, const std::set<std::string>& ids,
-                     schemas::SubjectScope scope) {
+                     schemas::SubjectScope scope, Age age = Age::kLatest) {
     const bool is_whole = scope == schemas::SubjectScope::kAll;
     std::vector<schemas::TopicToCopy> topics;
     for (const size_t i : IndexesOf(ids)) {
@@ -242,10 +257,11 @@ class SchemaRestore {
         topics.back().uses_record_names = true;
     }
     const bool is_same_cluster = work_.cluster == choice_.into;
-    schemas::Transfer transfer(target_.Registry(),
-                               {.mode = schemas::TransferOptions::Mode::kMerge,
-                                .id_gap = is_same_cluster ? 0 : broker::kSchemaIdGap,
-                                .keeps_latest = is_same_cluster || state_ == State::kCut});
+    schemas::Transfer transfer(
+        target_.Registry(),
+        {.mode = schemas::TransferOptions::Mode::kMerge,
+         .id_gap = is_same_cluster ? 0 : broker::kSchemaIdGap,
+         .keeps_latest = is_same_cluster || state_ == State::kCut || age == Age::kEarlier});
     const auto verdicts = transfer.RunFor(bundle, topics, scope);
     if (!verdicts.ok()) {
       if (!absl::IsUnimplemented(verdicts.status()))

@@ -61,10 +61,9 @@ absl::Status PutSavedSchemas(env::ObjectStore& store, const base::Uuid& cluster,
 
 }  // namespace
 
-absl::StatusOr<std::vector<SavedSchemas>> FindSavedSchemas(env::ObjectStore& store,
-                                                           const base::Uuid& cluster,
-                                                           std::set<std::string> topic_ids) {
-  std::vector<SavedSchemas> found;
+absl::Status ForEachSavedSchemas(env::ObjectStore& store, const base::Uuid& cluster,
+                                 const std::set<std::string>& topic_ids,
+                                 absl::FunctionRef<absl::Status(SavedSchemas)> use) {
   CAIRN_ASSIGN_OR_RETURN(auto objects, ListSavedSchemas(store, cluster));
   for (; !objects.empty() && !topic_ids.empty(); objects.pop_back()) {
     CAIRN_ASSIGN_OR_RETURN(const std::string text, env::GetObject(store, objects.back().name));
@@ -72,10 +71,22 @@ absl::StatusOr<std::vector<SavedSchemas>> FindSavedSchemas(env::ObjectStore& sto
     if (!saved.ok())
       saved = SavedSchemas{topic_ids, absl::DataLossError(base::StrCat(objects.back().name, ": ",
                                                                        saved.status().message()))};
-    std::erase_if(saved->topic_ids,
-                  [&](const std::string& id) { return topic_ids.erase(id) == 0; });
-    if (!saved->topic_ids.empty()) found.push_back(*std::move(saved));
+    std::erase_if(saved->topic_ids, [&](const std::string& id) { return !topic_ids.contains(id); });
+    if (!saved->topic_ids.empty()) CAIRN_RETURN_IF_ERROR(use(*std::move(saved)));
   }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<SavedSchemas>> FindSavedSchemas(env::ObjectStore& store,
+                                                           const base::Uuid& cluster,
+                                                           std::set<std::string> topic_ids) {
+  std::vector<SavedSchemas> found;
+  // The search ends when no ID is left.
+  CAIRN_RETURN_IF_ERROR(ForEachSavedSchemas(store, cluster, topic_ids, [&](SavedSchemas saved) {
+    for (const std::string& id : saved.topic_ids) topic_ids.erase(id);
+    found.push_back(std::move(saved));
+    return absl::OkStatus();
+  }));
   return found;
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "base/uuid.h"
 #include "env/object_store.h"
 #include "schemas/transfer/bundle.h"
@@ -23,6 +24,12 @@ struct SavedSchemas {
 absl::StatusOr<std::vector<SavedSchemas>> FindSavedSchemas(env::ObjectStore& store,
                                                            const base::Uuid& cluster,
                                                            std::set<std::string> topic_ids);
+
+// Passes each object that covers one of `topic_ids` to `use`, the newest first, with only those
+// IDs. Errors: those of the store and of `use`.
+absl::Status ForEachSavedSchemas(env::ObjectStore& store, const base::Uuid& cluster,
+                                 const std::set<std::string>& topic_ids,
+                                 absl::FunctionRef<absl::Status(SavedSchemas)> use);
 
 // Stores the schemas of the topics with these IDs, unless the backup has the same. Errors: those of
 // the store.

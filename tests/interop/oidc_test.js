@@ -200,6 +200,23 @@ test("a stream ends when its token expires", async (t) => {
   assert.match(error.details, /expired/);
 });
 
+test("a group member whose token expires keeps its generation", async (t) => {
+  const groups = grpcClient("cairn/v1/groups.proto", "cairn.v1.Groups");
+  t.after(() => groups.close());
+  const join = async (token, known = {}) => {
+    const stream = groups.Join(bearer(token));
+    const ended = new Promise((resolve) => stream.on("error", resolve));
+    stream.write({ open: { group: "renewing", topics: ["orders"], ...known } });
+    const { assigned } = await new Promise((resolve) => stream.on("data", resolve));
+    return { stream, ended, known: { member: assigned.member, generation: assigned.generation } };
+  };
+  const first = await join(await reissued("admin", { exp: Math.ceil(Date.now() / 1000) + 8 - kClockSkewSeconds }));
+  assert.equal((await first.ended).code, grpc.status.UNAUTHENTICATED);
+  const second = await join(await provider.token("admin"), first.known);
+  second.stream.cancel();
+  assert.deepEqual(second.known, first.known);
+});
+
 test("the cairn command continues a stream with a new token", async () => {
   const file = scratchPath("renewed.token");
   const short = await expiringIn(4);

@@ -26,6 +26,13 @@ def everything(site):
     return succeed(site.ports[0], "GET", "/schemas?deleted=true")
 
 
+def pass_moment():
+    """A time between all earlier and all later events, in milliseconds and for --at."""
+    moment_ms = time.time_ns() // 1_000_000 + 1
+    wait_until(lambda: time.time_ns() // 1_000_000 > moment_ms, "the moment has passed")
+    return moment_ms, datetime.fromtimestamp(moment_ms / 1000, UTC).isoformat(timespec="milliseconds")
+
+
 def registry_of(site, path=""):
     """The arguments of `cairn schema import`."""
     settings = registry_settings(site.address, "operator")
@@ -187,18 +194,41 @@ class SitesTest(LabCase):
     def test_a_restore_to_a_time_brings_the_later_schema_of_an_earlier_timestamp(self):
         lost, backup = self.site("timed"), str(self.lab.directory / "timed-backup")
         latest = succeed(lost.ports[0], "GET", "/subjects/orders-value/versions/latest")
-        moment_ms = time.time_ns() // 1_000_000 + 1
-        wait_until(lambda: time.time_ns() // 1_000_000 > moment_ms, "the moment has passed")
+        moment_ms, moment = pass_moment()
         late = json.loads(line_with(register(lost.ports[0], "orders-value", avro("late"))))
-        lost.run("produce", "orders", "--jsonl", stdin=json.dumps(late | {"timestamp": moment_ms}))
+        lost.run("produce", "orders", "--jsonl", stdin=json.dumps(late | {"timestamp_ms": moment_ms}))
         lost.run("backup", backup)
 
         restored = Cairn(self.lab, "earlier")
-        moment = datetime.fromtimestamp(moment_ms / 1000, UTC).isoformat(timespec="milliseconds")
         for _ in range(2):
             restored.run("restore", "--from", backup, "--at", moment)
         self.assertEqual(restored.run("consume", "orders", "--decode"), 'old\n{"n":21}\n{"n":21}\n')
         self.assertEqual(succeed(restored.ports[0], "GET", "/subjects/orders-value/versions/latest"), latest)
+
+    def test_a_restore_to_a_time_brings_back_a_subject_that_was_deleted_since(self):
+        site = self.site("careless")
+        backups = {str(self.lab.directory / "of-all"): (), str(self.lab.directory / "of-one"): ("orders",)}
+        before = site.run("consume", "orders", "--decode")
+        for backup, topics in backups.items():
+            site.run("backup", backup, *topics)
+        _, moment = pass_moment()
+
+        for number, (backup, topics) in enumerate(backups.items()):
+            ask(site.ports[0], "DELETE", "/subjects/orders-value")
+            succeed(site.ports[0], "DELETE", "/subjects/orders-value?permanent=true")
+            site.run("backup", backup, *topics)
+            site.run("restore", "--from", backup, "--topic", "orders", "--as", f"before-{number}", "--at", moment)
+            self.assertEqual(site.run("consume", "orders", "--decode"), before)
+
+    def test_a_mirror_copies_a_schema_before_its_first_record(self):
+        source, standby = self.site("evolving"), Cairn(self.lab, "reading")
+        mirror = standby.start_mirror("run", "--from", source.address, "orders")
+        mirror.await_output("schema versions copied: 1")
+        for end, doc in enumerate("abc", start=3):
+            number = evolve(source, doc)
+            wait_until(lambda end=end: standby.ends("orders") == [end], "the record is copied")
+            succeed(standby.ports[0], "GET", f"/schemas/ids/{number}")
+        mirror.stop()
 
     def test_a_restore_finds_a_deleted_schema_in_a_replaced_copy_of_the_registry(self):
         site, backup = self.site("compacting"), self.lab.directory / "replaced"

@@ -143,6 +143,10 @@ absl::Status RunMirror(const MirrorJob& job) {
                          .admit =
                              [&job](mirror::FollowedTopics& followed, const auto& local) {
                                if (job.schemas != nullptr) job.schemas->Admit(followed, local);
+                             },
+                         .before_records =
+                             [&job] {
+                               if (job.schemas != nullptr) job.schemas->CatchUp();
                              }},
                         flags.rate);
   // Both are joined after the stop.

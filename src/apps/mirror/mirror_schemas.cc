@@ -122,7 +122,10 @@ void MirrorSchemas::Admit(mirror::FollowedTopics& followed,
                           const std::vector<broker::TopicInfo>& local) {
   const base::MutexLock lock(mutex_);
   if (const auto own = followed.find(std::string(broker::kSchemasTopic)); own != followed.end()) {
-    if (own->second.status.ok()) return admitted_.clear();
+    if (own->second.status.ok()) {
+      catches_up_ = false;
+      return admitted_.clear();
+    }
     if (Merges(local)) {
       followed.erase(own);
       notes_.Once(base::StrCat("warning: ", kMergedWarning));
@@ -135,6 +138,7 @@ void MirrorSchemas::Admit(mirror::FollowedTopics& followed,
           name, one.topic ? one.topic->settings.kept : broker::KeptSettings()));
   }
   const auto verdicts = Round(topics, local);
+  catches_up_ = options_.imports && verdicts.ok() && source_.has_topic();
   if (mirror::IsRetriable(verdicts.status())) {
     const absl::Status why = absl::UnavailableError(
         base::StrCat("cannot copy schemas: ", verdicts.status().message(), kWithoutSchemasAdvice));
@@ -164,6 +168,20 @@ void MirrorSchemas::Admit(mirror::FollowedTopics& followed,
   std::erase_if(
       topics, [&](const schemas::TopicToCopy& topic) { return !followed[topic.name].status.ok(); });
   admitted_ = std::move(topics);
+}
+
+void MirrorSchemas::CatchUp() {
+  if (!catches_up_) return;
+  const uint64_t earlier = catch_ups_;
+  const base::MutexLock lock(mutex_);
+  // Another thread may have done it while this one waited.
+  if (!catches_up_ || catch_ups_ != earlier) return;
+  ++catch_ups_;
+  if (!source_.has_topic() || !source_.MayHaveChanged()) return;
+
+  // The next Admit reports failures and conflicts.
+  const auto local = context_.target.ListTopics();
+  catches_up_ = local.ok() && Round(admitted_, *local).ok();
 }
 
 absl::StatusOr<MirrorSchemas::Findings> MirrorSchemas::CheckTopics(const Topics& topics) {

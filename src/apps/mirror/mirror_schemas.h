@@ -4,6 +4,7 @@
 // Thread-safe. Its calls block.
 #pragma once
 
+#include <atomic>
 #include <optional>
 #include <set>
 #include <string>
@@ -35,6 +36,9 @@ class MirrorSchemas {
   // For mirror::FollowOptions. It stops a topic with a conflicting ID, and holds a new topic back
   // while a registry is unavailable. Schemas that cannot be copied are a warning.
   void Admit(mirror::FollowedTopics& followed, const std::vector<broker::TopicInfo>& local);
+  // Also for FollowOptions. It copies new schemas ahead of the records that use them. After a
+  // failure, the records no longer wait, until Admit has succeeded again.
+  void CatchUp();
   // One more round for the admitted topics, whose records may be newer than the last one. Adds the
   // schemas that are missing although this user may import them. Errors: MIRROR_STOPPED for a
   // conflict; those of the clusters.
@@ -65,6 +69,8 @@ class MirrorSchemas {
   const mirror::Context& context_;
   const Options options_;
   mirror::Notes notes_{context_};
+  std::atomic<bool> catches_up_ = false;
+  std::atomic<uint64_t> catch_ups_ = 0;  // that have begun
   base::Mutex mutex_;
   RegistryClient registry_;  // used only by the transfers
   SourceSchemas source_ CAIRN_GUARDED_BY(mutex_);

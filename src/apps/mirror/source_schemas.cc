@@ -55,6 +55,12 @@ absl::Status SourceSchemas::Read(const std::vector<std::string>& topics) {
   return absl::OkStatus();
 }
 
+bool SourceSchemas::MayHaveChanged() {
+  const std::vector<const mirror::Route*> routes = {&topic_.partitions.front()};
+  const absl::StatusOr<uint64_t> end = mirror::ReadSourceEnds(kafka_, routes).front();
+  return !end.ok() || *end != position_;
+}
+
 schemas::Review SourceSchemas::Review() {
   const std::string name(broker::kSchemasTopic);
   // Without its configs, the topic counts as that of another registry, which only adds a warning.

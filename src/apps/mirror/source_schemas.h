@@ -28,7 +28,10 @@ class SourceSchemas {
   uint64_t generation() const { return generation_; }
   bool has_topic() const { return table_ != nullptr; }
   const std::string& cluster_id() const { return cluster_id_; }
-  // Requires has_topic().
+
+  // These require has_topic().
+  // Whether the topic may have grown since the last Read. It takes one request.
+  bool MayHaveChanged();
   schemas::Review Review();
 
  private:

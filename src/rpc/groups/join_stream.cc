@@ -42,6 +42,7 @@ class JoinStream final
       : SteppedStream(context.streams, call),
         context_(context),
         peer_(call.peer()),
+        caller_(call.caller()),
         report_(context, call) {}
 
   void Start() {
@@ -214,10 +215,8 @@ class JoinStream final
     const bool ends = broken_ || draining_ || end_status_ || (reads_done_ && !reading_);
     if (ends && session_ != nullptr && !std::exchange(leaving_, true)) {
       // A client that is sent elsewhere, or needs a new token, continues as the same member.
-      const bool reopens =
-          end_status_ ? base::HasReason(*end_status_, base::reason::kTokenExpired) : draining_;
-      work.leave = reopens && !broken_ ? MemberSession::Leaving::kMayComeBack
-                                       : MemberSession::Leaving::kAtOnce;
+      const bool reopens = (draining_ && !broken_ && !end_status_) || HasExpiredToken();
+      work.leave = reopens ? MemberSession::Leaving::kMayComeBack : MemberSession::Leaving::kAtOnce;
     }
     if (!writing_ && !to_write_.empty() && !broken_) {
       response_ = std::move(to_write_.front());
@@ -239,6 +238,12 @@ class JoinStream final
     return work;
   }
 
+  // The transport then cancels the call, as if the client had gone.
+  bool HasExpiredToken() const {
+    return caller_ != nullptr &&
+           base::HasReason(caller_->CheckExpiry(), base::reason::kTokenExpired);
+  }
+
   absl::Status EndStatus() const CAIRN_REQUIRES(mutex_) {
     if (broken_) return absl::CancelledError("the client disconnected");
     if (end_status_) return *end_status_;
@@ -249,6 +254,7 @@ class JoinStream final
 
   const ServiceContext& context_;
   const std::string peer_;
+  const std::shared_ptr<const http2::Caller> caller_;  // shared with the call
   CallReport report_;
   JoinRequest request_;    // of the one pending read
   JoinResponse response_;  // of the one pending write
