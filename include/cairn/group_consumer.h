@@ -40,10 +40,9 @@ struct GroupConsumerOptions {
   std::vector<std::string> topics = {};
   // How often what is done is committed, by Next. 0: only by Commit.
   int64_t auto_commit_ms = 5'000;
-  // Where to begin in partitions of which the group has committed nothing, or of which what it has
-  // committed is deleted. Not an offset. With Latest, a partition that is added after the consumer
-  // was created is read from its first record, and the starting offsets are committed at once, even
-  // if auto_commit_ms is 0.
+  // Where to begin in partitions for which the group has committed nothing. Not an offset. With
+  // Latest, the starting offsets are committed at once, even if auto_commit_ms is 0, and a
+  // partition that is added after the consumer was created is read from its first record.
   StartAt start = {};
   // End when all is read that was committed to the log when the partitions became the consumer's.
   bool stop_at_end = false;
@@ -56,7 +55,8 @@ struct GroupConsumerOptions {
   // How long they wait for its next call of Next when partitions are to be shared anew.
   int64_t rebalance_ms = 60'000;
   // How many bytes are fetched ahead of the application, of all partitions together; at least a
-  // response of each.
+  // response of each. gRPC buffers up to 1 MiB more for each partition, or 16 MiB for a partition
+  // whose share is 4 MiB or more.
   size_t prefetch_bytes = 32 << 20;
   // How long lost connections are retried before Next fails with UNAVAILABLE; -1 means without end:
   // Next then waits as long as its caller wants.
@@ -74,11 +74,14 @@ struct GroupConsumerOptions {
 // partitions next begins behind what was committed.
 //
 // A topic that is deleted and created again is read from its beginning: what the group has
-// committed belongs to the old one. If Next runs between the two, it fails with NOT_FOUND. If
-// retention deletes the next record, the consumer logs that and continues at `start`; with
-// `start_from`, Next fails with OUT_OF_RANGE.
+// committed belongs to the old one. If Next runs between the two, it fails with NOT_FOUND.
 //
-// A member reads at most 1,024 partitions. With more, Next fails with RESOURCE_EXHAUSTED.
+// If the next offset was deleted, the consumer logs that, and continues at the oldest record, or at
+// the time of `start`. With `start_from`, Next fails with OUT_OF_RANGE instead, even if that offset
+// was only a transaction marker.
+//
+// Each partition takes a thread, and memory for at least two batches. A member reads at most 1,024
+// partitions; with more, Next fails with RESOURCE_EXHAUSTED.
 //
 // When the node that it talks to dies, or the one that coordinates the group, the consumer goes on
 // through another. Owned by one thread at a time; Cancel may come from any.

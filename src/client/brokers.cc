@@ -74,7 +74,7 @@ bool Brokers::IsUsable(size_t index) {
 
 Broker Brokers::Use(size_t index) {
   Node& node = nodes_[index];
-  if (node.channel == nullptr) node.channel = factory_(node.address);
+  if (node.channel == nullptr) node.channel = factory_(node.address, StreamWindow::kGrowing);
   return {.address = node.address, .channel = node.channel};
 }
 
@@ -233,6 +233,18 @@ void Brokers::Learn(const std::string& topic, const v1::DescribeTopicResponse& r
       NoteLeader(topic, row.partition(), at->second);
     }
   }
+}
+
+StreamPlace Brokers::PlaceForStream(const Broker& broker, StreamWindow window) {
+  const base::MutexLock lock(mutex_);
+  std::vector<StreamPlace>& connections = nodes_[IndexOf(broker.address)].connections[window];
+  for (const StreamPlace& connection : connections) {
+    if (connection.claim.use_count() <= kMaxStreamsPerConnection) return connection;
+  }
+  const bool is_main = connections.empty() && window == StreamWindow::kGrowing;
+  connections.push_back({.channel = is_main ? broker.channel : factory_(broker.address, window),
+                         .claim = std::make_shared<char>()});
+  return connections.back();
 }
 
 void Brokers::LearnNode(const std::string& address) {

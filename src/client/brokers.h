@@ -43,6 +43,12 @@ struct Broker {
   std::shared_ptr<grpc::Channel> channel;  // shared with the other calls to it
 };
 
+// The room of one long-lived call on a connection, for as long as this exists.
+struct StreamPlace {
+  std::shared_ptr<grpc::Channel> channel;
+  std::shared_ptr<const void> claim;  // shared with the other places of the connection
+};
+
 class Brokers {
  public:
   using Clock = std::chrono::steady_clock;
@@ -61,6 +67,11 @@ class Brokers {
   std::optional<Broker> KnownLeader(const std::string& topic, int32_t partition);
   // One of those that hold the partition, in turn, and those in `rack` first. Else Any.
   Broker Replica(const std::string& topic, int32_t partition, const std::string& rack = {});
+
+  // A connection has room for 1,024 calls, and further ones would wait without a word. So streams
+  // take only this many, and then use another connection to the node.
+  static constexpr int kMaxStreamsPerConnection = 896;
+  StreamPlace PlaceForStream(const Broker& broker, StreamWindow window = StreamWindow::kGrowing);
 
   // A call to `address` about a partition ended with `status`, which is not OK or ended a stream
   // that should go on. Passes over the address for a while when that may help, notes the leader
@@ -101,6 +112,8 @@ class Brokers {
     int failures = 0;     // to reach it, since it last answered
     std::string rack = {};
     bool had_slow_name = false;  // when it was last considered
+    // The first one with a growing window has `channel`.
+    std::map<StreamWindow, std::vector<StreamPlace>> connections = {};
   };
   struct Partition {
     std::string leader;                 // empty: unknown

@@ -39,7 +39,8 @@ class BrokersTest : public testing::Test {
   // The lookups of `slow` end only when the test sets slow_answer_.
   std::shared_ptr<Brokers> MakeBrokers(const std::string& slow) {
     return std::make_shared<Brokers>(
-        std::vector<std::string>{"a:1", "b:1"}, [](const std::string&) { return nullptr; },
+        std::vector<std::string>{"a:1", "b:1"},
+        [](const std::string&, StreamWindow) { return nullptr; },
         [slow, answer = slow_result_](const std::string& host) -> env::Resolver::Addresses {
           if (host == slow) return answer.get();
           return std::vector<std::string>{"127.0.0.1"};

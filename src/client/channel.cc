@@ -33,6 +33,8 @@ constexpr int kMaxReconnectMs = 2'000;
 // no connection. Not more often than the broker's limit (rpc/limits.h).
 constexpr int kKeepaliveTimeMs = 3'000;
 constexpr int kKeepaliveTimeoutMs = 3'000;
+// Ten partitions still get 50 MB/s over a round trip of 50 ms.
+constexpr int kSmallWindowBytes = 256 << 10;
 
 absl::StatusOr<std::string> ReadPem(const std::string& path, std::string_view what) {
   std::ifstream file(path, std::ios::binary);
@@ -225,8 +227,12 @@ absl::StatusOr<ChannelFactory> MakeChannelFactory(const ClientOptions& options) 
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);  // as many as it takes
   // Two clients of one program do not share a connection: closing one leaves the other alone.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  return [credentials, arguments, authorization](const std::string& address) {
+  return [credentials, arguments, authorization](const std::string& address, StreamWindow window) {
     grpc::ChannelArguments own = arguments;
+    if (window == StreamWindow::kSmall) {
+      own.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+      own.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kSmallWindowBytes);
+    }
     if (!UsesProxy(address)) own.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
     if (!authorization) return grpc::CreateCustomChannel(address, credentials, own);
     std::vector<std::unique_ptr<Interceptors>> interceptors;

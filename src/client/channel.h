@@ -1,6 +1,7 @@
 // Makes the gRPC channels of a client from its options.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -22,8 +23,15 @@ absl::StatusOr<std::vector<std::string>> SplitAddresses(std::string_view list);
 // The host that gRPC looks up for `address`. Empty if the address is invalid.
 std::string HostOf(std::string_view address);
 
+// How much a node may send ahead on each stream of a connection.
+enum class StreamWindow : uint8_t {
+  kGrowing,  // gRPC's default, which soon reaches 16 MiB
+  kSmall,
+};
+
 // A channel to one address. Does not connect yet. Thread-safe.
-using ChannelFactory = std::function<std::shared_ptr<grpc::Channel>(const std::string& address)>;
+using ChannelFactory =
+    std::function<std::shared_ptr<grpc::Channel>(const std::string& address, StreamWindow window)>;
 
 // Reads the TLS files, once. Errors: as Client::Create.
 absl::StatusOr<ChannelFactory> MakeChannelFactory(const ClientOptions& options);

@@ -23,6 +23,8 @@ using std::chrono::steady_clock;
 // Responses kept for reuse: one being read by the application, one being filled, and the queue's
 // usual depth.
 constexpr size_t kMaxSpare = 4;
+// With less, the reader is usually one of many, and gRPC would buffer far more than all may.
+constexpr size_t kMinPrefetchForGrowingWindow = 4 << 20;
 // How often the leader is looked for when a replica has less than is asked for, and how old the
 // answer to who leads may then be.
 constexpr int kMaxBehind = 12;
@@ -204,7 +206,11 @@ bool FetchThread::IsBehind(const absl::Status& ended) const {
 }
 
 absl::Status FetchThread::ReadStream() {
-  logapi::v1::Log::Stub stub(Choose().channel);
+  const StreamWindow window = options_.prefetch_bytes < kMinPrefetchForGrowingWindow
+                                  ? StreamWindow::kSmall
+                                  : StreamWindow::kGrowing;
+  const StreamPlace place = client_->impl().brokers().PlaceForStream(Choose(), window);
+  logapi::v1::Log::Stub stub(place.channel);
   grpc::ClientContext context;
   // A later version may append any bytes, for which gRPC would abort the process.
   if (const auto trace = base::ParseTraceparent(options_.traceparent)) {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "base/error_info.h"
 #include "base/escaped_name.h"
 #include "base/json_bytes.h"
@@ -40,6 +41,15 @@ constexpr milliseconds kLeaderPatience(3'000);
 constexpr milliseconds kOpenInterval(1'000);
 // How often Next looks whether the group has stored the starting offsets.
 constexpr milliseconds kStartsInterval(5);
+
+// Whether an OUT_OF_RANGE error is about an offset that was deleted.
+bool IsBeforeLog(const absl::Status& error) {
+  base::ErrorInfo info = base::GetErrorInfo(error).value_or(base::ErrorInfo());
+  uint64_t offset = 0;
+  uint64_t log_start = 0;
+  return absl::SimpleAtoi(info.metadata["offset"], &offset) &&
+         absl::SimpleAtoi(info.metadata["log_start"], &log_start) && offset < log_start;
+}
 
 }  // namespace
 
@@ -404,8 +414,10 @@ class GroupConsumer::Impl final : public client::GroupPositions {
       const bool is_at_start = reading.from_start && reading.done == reading.begun;
       if (!absl::IsOutOfRange(why) || options_.start_from || is_at_start) return why;
       client::Log(LogLevel::kError,
-                  base::StrCat("the group skips records of topic '", reading.key->first,
+                  base::StrCat("the group may skip records of topic '", reading.key->first,
                                "', partition ", reading.key->second, ": ", why.message()));
+      // Retention may have deleted only a transaction marker, after which all records are new.
+      if (start.kind == StartAt::Kind::kLatest && IsBeforeLog(why)) start = StartAt::Earliest();
     }
     return Reopen(reading, place, start);
   }

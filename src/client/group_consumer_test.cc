@@ -298,6 +298,14 @@ TEST_F(GroupConsumerTest, ARunningMemberContinuesAfterRecordsThatAreDeletedAhead
   }
 }
 
+TEST_F(GroupConsumerTest, AGroupThatBeganAtTheEndSkipsNothingAfterItsOffsetIsDeleted) {
+  const GroupConsumerOptions options{.topics = {"single"}, .start = StartAt::Latest()};
+  EXPECT_THAT(ReadToEnd(options), SizeIs(0));
+  ProduceNumbers(client_, "single", 0, 11);
+  ASSERT_TRUE(Admin(client_).DeleteRecords({.topic = "single", .value = 1}).ok());
+  EXPECT_THAT(ReadToEnd(options), SizeIs(10));
+}
+
 TEST_F(GroupConsumerTest, WhatRetentionHasDeletedIsPassedOver) {
   cairn::v1::TopicSettings settings;
   settings.set_segment_bytes(1 << 20);

@@ -36,8 +36,9 @@ absl::Status ReadError(const JoinResponse::Error& error) {
 class Membership::Stream {
  public:
   // Waits for the connection. It may be cancelled before.
-  void Begin(const Broker& broker) {
-    stub_ = v1::Groups::NewStub(broker.channel);
+  void Begin(StreamPlace place) {
+    place_ = std::move(place);
+    stub_ = v1::Groups::NewStub(place_.channel);
     stream_ = stub_->Join(&context_);
   }
 
@@ -45,6 +46,7 @@ class Membership::Stream {
   void Cancel() { context_.TryCancel(); }
 
  private:
+  StreamPlace place_;
   grpc::ClientContext context_;
   std::unique_ptr<v1::Groups::Stub> stub_;
   std::unique_ptr<grpc::ClientReaderWriter<JoinRequest, JoinResponse>> stream_;
@@ -307,7 +309,7 @@ absl::Status Membership::RunStream(const Broker& broker) {
     if (cancelled_) return absl::OkStatus();
     open_ = &stream;
   }
-  stream.Begin(broker);
+  stream.Begin(client_->impl().brokers().PlaceForStream(broker));
   if (stream->Write(request)) {
     const base::MutexLock lock(write_mutex_);
     writable_ = &stream;

@@ -276,6 +276,7 @@ void PartitionSender::OnClosed(absl::Status status) {
     }
     if (keeps_stream_) context_.ReleaseStream(stream_address_);
     stream_ = nullptr;
+    stream_place_ = {};
     write_busy_ = false;
     writing_.reset();
     for (size_t i = 0; i < sent_; ++i) queue_[i]->may_be_stored = true;
@@ -334,7 +335,8 @@ BatchPtr PartitionSender::NextToWrite() {
     stream_stored_ = false;
     keeps_stream_ = context_.TryKeepStream(stream_address_);
     stream_state_ = StreamState::kOpen;
-    stream_ = ProduceStream::Start(broker.channel, *this, context_.open_calls);
+    stream_place_ = context_.client->impl().brokers().PlaceForStream(broker);
+    stream_ = ProduceStream::Start(stream_place_.channel, *this, context_.open_calls);
   }
   BatchPtr batch = queue_[sent_++];
   ++batch->tries;

@@ -140,6 +140,7 @@ class PartitionSender final : public ProduceStream::Handler {
 
   ProduceStream* stream_ CAIRN_GUARDED_BY(mutex_) = nullptr;
   StreamState stream_state_ CAIRN_GUARDED_BY(mutex_) = StreamState::kNone;
+  StreamPlace stream_place_ CAIRN_GUARDED_BY(mutex_);
   std::string stream_address_ CAIRN_GUARDED_BY(mutex_);
   bool stream_stored_ CAIRN_GUARDED_BY(mutex_) = false;  // something, so its broker works
   bool keeps_stream_ CAIRN_GUARDED_BY(mutex_) = false;   // otherwise it makes room for others

@@ -73,6 +73,19 @@ TEST_F(QueueConsumerTest, AJobOfADeletedTopicDoesNotFinishTheJobAtItsOffsetInThe
   EXPECT_EQ(Backlog().lag(), 0U);
 }
 
+TEST_F(QueueConsumerTest, ADeletedTopicDoesNotFailTheJobsOfAnother) {
+  ASSERT_TRUE(CreateTopic("retired").ok());
+  ASSERT_TRUE(ProduceValue("last", "retired").ok());
+  QueueConsumer consumer(client_, {.group = "q", .topics = {"mails", "retired"}});
+  std::vector<Job> jobs;
+  jobs.push_back(consumer.Next(60'000).value().value());
+  jobs.push_back(consumer.Next(60'000).value().value());
+  ASSERT_EQ(Admin(client_).DeleteTopic("retired"), absl::OkStatus());
+
+  EXPECT_TRUE(absl::IsAborted(consumer.AcceptAll(jobs)));
+  EXPECT_EQ(Backlog().lag(), 0U);
+}
+
 TEST_F(QueueConsumerTest, AQueueCannotBeDeletedBetweenTwoCallsOfAWorker) {
   QueueConsumer consumer(client_, {.group = "q", .topics = {"mails"}});
   ASSERT_EQ(consumer.Next(60'000).value().value().Accept(), absl::OkStatus());

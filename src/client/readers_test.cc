@@ -174,6 +174,18 @@ TEST_F(ReadersTest, ARunningProducerFollowsTheSizeLimitsOfItsTopic) {
   EXPECT_TRUE(Await([&] { return stores(1, 5'000); }));
 }
 
+TEST_F(ReadersTest, AClientHasMoreStreamsThanOneConnectionAllows) {
+  ASSERT_TRUE(CreateTopic("shared").ok());
+  Fill("shared", "first", 1);
+  std::vector<std::unique_ptr<Consumer>> consumers;
+  for (int i = 0; i < 1'100; ++i) {
+    consumers.push_back(Consumer::Create(client_, {.topic = "shared"}).value());
+    ConsumedRecord record;
+    ASSERT_EQ(consumers.back()->Next(record, kSlowMs), Result::kRecord) << i;
+  }
+  Fill("shared", "second", 1);
+}
+
 TEST_F(ReadersTest, AProgramMayKeepTheOffsetsOfItsGroup) {
   ASSERT_TRUE(CreateTopic("orders").ok());
   Fill("orders", "x", 10);

@@ -3,9 +3,8 @@
 namespace cairn::client {
 namespace {
 
-// A connection has room for 1,024 calls. Further ones wait until a call ends, so the streams of the
-// other partitions take turns in the rest of that room.
-constexpr size_t kMaxKeptStreams = 896;
+// A producer's idle streams take at most one connection. Further ones end when they are answered.
+constexpr size_t kMaxKeptStreams = Brokers::kMaxStreamsPerConnection;
 
 }  // namespace
 

@@ -273,7 +273,7 @@ bool BrokerCopier::CopyOnce() {
 
 // One call covers a whole backlog, so that it does not slow down the copy.
 void BrokerCopier::AnnounceRecords(const std::vector<Cursor*>& cursors,
-                                   const std::vector<absl::StatusOr<Fetched>>& fetched) {
+                                   std::vector<absl::StatusOr<Fetched>>& fetched) {
   bool has_new_records = false;
   for (size_t i = 0; i < cursors.size(); ++i) {
     if (!fetched[i].ok() || fetched[i]->chunk.batches.empty()) continue;
@@ -281,8 +281,11 @@ void BrokerCopier::AnnounceRecords(const std::vector<Cursor*>& cursors,
   }
   if (!has_new_records || !dependencies_.before_records) return;
 
-  dependencies_.before_records();
+  const std::set<std::string> held = dependencies_.before_records();
   for (size_t i = 0; i < cursors.size(); ++i) {
+    if (held.contains(cursors[i]->of.route.topic)) {
+      fetched[i] = absl::UnavailableError("its new records wait for a check of the topic");
+    }
     if (fetched[i].ok()) cursors[i]->announced_end = fetched[i]->high_watermark;
   }
 }

@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -44,7 +45,7 @@ class BrokerCopier {
     RateLimit& rate;
     // Called when the routes or topics may be out of date.
     std::function<void()> on_stale;
-    std::function<void()> before_records = nullptr;  // see FollowOptions
+    std::function<std::set<std::string>()> before_records = nullptr;  // see FollowOptions
   };
 
   explicit BrokerCopier(Dependencies dependencies);
@@ -83,7 +84,7 @@ class BrokerCopier {
   // Returns false if no partition is ready.
   bool CopyOnce();
   void AnnounceRecords(const std::vector<Cursor*>& cursors,
-                       const std::vector<absl::StatusOr<Fetched>>& fetched);
+                       std::vector<absl::StatusOr<Fetched>>& fetched);
   absl::Status CopyChunk(Cursor& cursor, Chunk chunk);
   absl::Status CheckTombstones(Cursor& cursor, const Chunk& chunk);
   void Append(Cursor& cursor, log::StoredBatch batch);

@@ -39,8 +39,9 @@ struct FollowOptions {
   // cluster had before it. It may hold a topic back with an error, or remove it. May be null.
   std::function<void(FollowedTopics&, const std::vector<broker::TopicInfo>&)> admit = nullptr;
   // Called between the fetch of records and their copy, unless an earlier call has already come
-  // after their append at the source. Any thread; may be null.
-  std::function<void()> before_records = nullptr;
+  // after their append at the source. It returns the topics that must wait for the next
+  // refresh. Any thread; may be null.
+  std::function<std::set<std::string>()> before_records = nullptr;
 };
 
 class TopicFollower {

@@ -228,6 +228,12 @@ class SitesTest(LabCase):
             number = evolve(source, doc)
             wait_until(lambda end=end: standby.ends("orders") == [end], "the record is copied")
             succeed(standby.ports[0], "GET", f"/schemas/ids/{number}")
+
+        taken = {"version": 1, "id": number + 1, "schema": avro("of another source")}
+        succeed(standby.ports[0], "POST", "/schemas/import/other-value", taken)
+        evolve(source, "conflicting")
+        mirror.await_output("names another schema here")
+        self.assertEqual(standby.ends("orders"), [end])
         mirror.stop()
 
     def test_a_restore_finds_a_deleted_schema_in_a_replaced_copy_of_the_registry(self):

@@ -146,7 +146,8 @@ absl::Status RunMirror(const MirrorJob& job) {
                              },
                          .before_records =
                              [&job] {
-                               if (job.schemas != nullptr) job.schemas->CatchUp();
+                               return job.schemas != nullptr ? job.schemas->CatchUp()
+                                                             : std::set<std::string>();
                              }},
                         flags.rate);
   // Both are joined after the stop.

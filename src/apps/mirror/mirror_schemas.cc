@@ -28,7 +28,8 @@ MirrorSchemas::MirrorSchemas(const mirror::Context& context, const SourceFlags& 
       source_(flags, context.source),
       importer_(registry_.Poster(), {.mode = schemas::TransferOptions::Mode::kMerge,
                                      .id_gap = broker::kSchemaIdGap,
-                                     .follows_deletions = true}),
+                                     .follows_deletions = true,
+                                     .may_be_mutual = true}),
       comparer_(registry_.Poster(), {.follows_deletions = true}) {}
 
 absl::StatusOr<schemas::TopicVerdicts> MirrorSchemas::Round(
@@ -170,18 +171,26 @@ void MirrorSchemas::Admit(mirror::FollowedTopics& followed,
   admitted_ = std::move(topics);
 }
 
-void MirrorSchemas::CatchUp() {
-  if (!catches_up_) return;
+std::set<std::string> MirrorSchemas::CatchUp() {
+  if (!catches_up_) return {};
   const uint64_t earlier = catch_ups_;
   const base::MutexLock lock(mutex_);
   // Another thread may have done it while this one waited.
-  if (!catches_up_ || catch_ups_ != earlier) return;
-  ++catch_ups_;
-  if (!source_.has_topic() || !source_.MayHaveChanged()) return;
+  if (catches_up_ && catch_ups_ == earlier) {
+    ++catch_ups_;
+    if (source_.has_topic() && source_.MayHaveChanged()) {
+      // The next Admit reports a failure.
+      const auto local = context_.target.ListTopics();
+      catches_up_ = local.ok() && Round(admitted_, *local).ok();
+    }
+  }
 
-  // The next Admit reports failures and conflicts.
-  const auto local = context_.target.ListTopics();
-  catches_up_ = local.ok() && Round(admitted_, *local).ok();
+  std::set<std::string> conflicting;
+  if (!settled_) return conflicting;
+  for (const auto& [name, why] : settled_->verdicts.topics) {
+    if (absl::IsAlreadyExists(why)) conflicting.insert(name);
+  }
+  return conflicting;
 }
 
 absl::StatusOr<MirrorSchemas::Findings> MirrorSchemas::CheckTopics(const Topics& topics) {

@@ -37,8 +37,9 @@ class MirrorSchemas {
   // while a registry is unavailable. Schemas that cannot be copied are a warning.
   void Admit(mirror::FollowedTopics& followed, const std::vector<broker::TopicInfo>& local);
   // Also for FollowOptions. It copies new schemas ahead of the records that use them. After a
-  // failure, the records no longer wait, until Admit has succeeded again.
-  void CatchUp();
+  // failure, the records no longer wait, until Admit has succeeded again. Returns the topics with a
+  // conflicting ID.
+  std::set<std::string> CatchUp();
   // One more round for the admitted topics, whose records may be newer than the last one. Adds the
   // schemas that are missing although this user may import them. Errors: MIRROR_STOPPED for a
   // conflict; those of the clusters.

@@ -11,10 +11,23 @@ export function askAnew() {
   return question.signal;
 }
 
+/**
+ * A proxy answers with a page of its own when it cannot reach a node, or has lost its response.
+ * @param {Response} response
+ */
+async function readJson(response) {
+  const text = await response.text();
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new Error(`a proxy returned status ${response.status}; the request may or may not have been carried out`);
+  }
+}
+
 // The answer; an error has `reason` and `details` where the server gave them.
 export async function ask(path, parameters, signal) {
   const response = await fetchAsUser(`${path}?${new URLSearchParams(parameters)}`, { signal, cache: "no-store" });
-  const answer = await response.json();
+  const answer = await readJson(response);
   signal?.throwIfAborted(); // another question was asked meanwhile
   if (response.ok) return answer;
   throw Object.assign(new Error(answer.error), {
@@ -36,7 +49,7 @@ export async function call(method, request, signal) {
     body: JSON.stringify(request),
     signal,
   });
-  const answer = await response.json();
+  const answer = await readJson(response);
   if (!response.ok) throw new Error(answer.message ?? `the node returned ${response.status}`);
   return answer;
 }

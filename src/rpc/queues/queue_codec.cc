@@ -79,12 +79,12 @@ class QueueRequestReader {
                                           groups::kMaxShareFetchRecords));
     CAIRN_RETURN_IF_ERROR(Require(view_->metadata, cluster::feature::kShareGroups));
     for (const v1::Acknowledgement& ack : request.acknowledgements()) {
-      CAIRN_ASSIGN_OR_RETURN(const cluster::Topic* topic, FindTopic(ack.topic(), 0));
-      if (!ack.topic_id().empty() && ack.topic_id() != topic->id.ToString()) {
+      CAIRN_ASSIGN_OR_RETURN(const bool is_stale, IsOfDeletedTopic(ack));
+      if (is_stale) {
         stale_acks_.push_back(static_cast<int32_t>(stale_acks_.size() + asked_.acks.size()));
         continue;
       }
-      CAIRN_RETURN_IF_ERROR(FindTopic(ack.topic(), ack.partition()).status());
+      CAIRN_ASSIGN_OR_RETURN(const cluster::Topic* topic, FindTopic(ack.topic(), ack.partition()));
       CAIRN_ASSIGN_OR_RETURN(const groups::AckRange range, ReadAckRange(ack));
       asked_.acks.push_back({IndexOf(*topic, ack.partition()), {range}});
     }
@@ -125,8 +125,9 @@ class QueueRequestReader {
  private:
   absl::StatusOr<const cluster::Topic*> FindTopic(std::string_view name, int32_t partition) {
     if (name.empty()) return absl::InvalidArgumentError("a topic name is empty");
-    if (permitted_.insert(name).second) {
+    if (!permitted_.contains(name)) {
       CAIRN_RETURN_IF_ERROR(report_.Check(operations::kUseTopicInGroup, {.name = name}));
+      permitted_.insert(name);
     }
     if (broker::IsInternalName(name)) {
       return absl::InvalidArgumentError(
@@ -137,6 +138,14 @@ class QueueRequestReader {
       return topic;
     CAIRN_RETURN_IF_ERROR(context_.broker.FindPartition(name, PartitionId(partition)).status());
     return absl::UnavailableError("the topic has just been created; try again");
+  }
+
+  absl::StatusOr<bool> IsOfDeletedTopic(const v1::Acknowledgement& ack) {
+    if (ack.topic_id().empty()) return false;
+    const auto topic = FindTopic(ack.topic(), 0);
+    if (absl::IsNotFound(topic.status())) return true;
+    CAIRN_RETURN_IF_ERROR(topic.status());
+    return (*topic)->id.ToString() != ack.topic_id();
   }
 
   int32_t IndexOf(const cluster::Topic& topic, int32_t partition) {

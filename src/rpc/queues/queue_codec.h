@@ -14,8 +14,7 @@ namespace cairn::rpc {
 
 struct QueueRequest {
   groups::ShareRequest asked;
-  // The indexes of the acknowledgements for a deleted topic whose name another has. `asked` omits
-  // them.
+  // The indexes of the acknowledgements for deleted topics, which `asked` omits.
   std::vector<int32_t> stale_acks;
 };
 

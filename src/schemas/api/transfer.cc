@@ -172,6 +172,7 @@ Reply ImportForeign(Call& call) {
       return ApiError(ApiCode::kBadRequest, "\"maxId\" must be an integer below ", INT32_MAX);
     if (id > call.table.last_id()) call.PutLastId(id, call.table.applied_gaps());
   }
+  if (body.empty()) return JsonReply({{"maxId", call.table.last_id()}});
   Reply reply = body.contains("schema") ? StoreForeign(call, body) : "{}";
   if (!body.contains("compatibilityLevel")) return reply;
   const std::string level = TextOf(body["compatibilityLevel"]);

@@ -75,13 +75,26 @@ absl::StatusOr<Json> Transfer::Post(const std::string& target, const Json& body)
       "the node cannot compare or import schemas; that requires cairn 0.6");
 }
 
+// Whether the source has assigned no ID beyond those of the destination, and continues far beyond
+// them. If each side reserved the other's reservation, they would use up all IDs.
+absl::StatusOr<bool> Transfer::HasSourceMadeRoom(const Bundle& bundle) const {
+  if (!options_.may_be_mutual) return false;
+  CAIRN_ASSIGN_OR_RETURN(const Json here, Post("/schemas/import", Json::object()));
+  const std::optional<int32_t> last_id = Int32Of(Member(here, "maxId"));
+  if (!last_id || int64_t{*last_id} + options_.id_gap / 2 > bundle.last_id) return false;
+  return std::ranges::all_of(bundle.versions,
+                             [&](const auto& one) { return one.second.id <= *last_id; });
+}
+
 absl::Status Transfer::Reserve(const Bundle& bundle, bool is_whole) {
   refusal_ = absl::OkStatus();
   if (options_.mode == TransferMode::kCompare || bundle.last_id <= reserved_)
     return absl::OkStatus();
   Json body = {{"maxId", int64_t{bundle.last_id} + options_.id_gap}};
   if (is_whole && bundle.levels.contains("")) body["compatibilityLevel"] = bundle.levels.at("");
-  absl::Status reserved = Post("/schemas/import", body).status();
+  const absl::StatusOr<bool> has_room = HasSourceMadeRoom(bundle);
+  absl::Status reserved = has_room.status();
+  if (has_room.ok() && !*has_room) reserved = Post("/schemas/import", body).status();
   if (reserved.ok()) reserved_ = bundle.last_id;
   if (!absl::IsPermissionDenied(reserved) && !absl::IsFailedPrecondition(reserved)) return reserved;
   refusal_ = std::move(reserved);

@@ -36,6 +36,8 @@ struct TransferOptions {
   // The subjects of the topics get the source's active versions. A subject is left alone if it has
   // an active version that the destination registered itself.
   bool follows_deletions = false;
+  // The source may also be a destination of this registry's schemas, with a reservation for them.
+  bool may_be_mutual = false;
 };
 
 // Why versions are not at the destination: ALREADY_EXISTS if their ID names, or may name, another
@@ -85,6 +87,7 @@ class Transfer {
   };
 
   absl::StatusOr<nlohmann::json> Post(const std::string& target, const nlohmann::json& body) const;
+  absl::StatusOr<bool> HasSourceMadeRoom(const Bundle& bundle) const;
   absl::Status Reserve(const Bundle& bundle, bool is_whole);
   absl::Status Visit(const Bundle& bundle, const VersionKey& key, size_t depth,
                      TransferFailures& failures);

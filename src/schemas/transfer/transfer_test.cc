@@ -162,6 +162,28 @@ TEST_F(SchemaTransferTest, AFollowedSubjectHasTheActiveVersionsOfItsSource) {
   EXPECT_EQ(active_ids(new_).back(), own);
 }
 
+TEST_F(SchemaTransferTest, TwoRegistriesThatFollowEachOtherStopReserving) {
+  const auto exchange = [this] {
+    const TransferOptions options{.mode = Mode::kMerge, .id_gap = 100, .may_be_mutual = true};
+    for (const auto& [from, to, topic] :
+         {std::tuple(&old_, &new_, "east"), {&new_, &old_, "west"}}) {
+      const auto verdicts =
+          To(*to, options).RunFor(BundleOf(*from->table_), {{topic}}, SubjectScope::kOfTopics);
+      EXPECT_THAT(verdicts.value().topics, IsEmpty());
+    }
+    return old_.table_->last_id() + new_.table_->last_id();
+  };
+  for (const std::string site : {"east", "east", "west", "east"}) {
+    TestRegistry& registry = site == "east" ? old_ : new_;
+    registry.Ask("PUT", "/config", {{"compatibility", "NONE"}});
+    registry.Add(site + "-value",
+                 Enum(std::string(1, static_cast<char>('A' + old_.table_->versions()))));
+    exchange();
+    const int32_t settled = exchange();
+    EXPECT_EQ(exchange(), settled);
+  }
+}
+
 TEST_F(SchemaTransferTest, AnImportDoesNotChangeWhatAGuidNames) {
   old_.Store("e", 1, 1, Enum("A"));
   old_.Store("t-value", 1, 2, Referring("e"));
