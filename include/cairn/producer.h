@@ -131,8 +131,9 @@ class CAIRN_EXPORT Producer {
 
   // Sends what lingers and waits until every record taken before is acknowledged or has failed, and
   // its callback has returned. OK when none failed since the last Flush; else the first failure.
-  // DEADLINE_EXCEEDED after timeout_ms (-1 waits without end; delivery_timeout_ms bounds it).
-  // FAILED_PRECONDITION inside a callback of this producer.
+  // Only one Flush gets it, so threads that share a producer need callbacks. DEADLINE_EXCEEDED
+  // after timeout_ms (-1 waits without end; delivery_timeout_ms bounds it). FAILED_PRECONDITION
+  // inside a callback of this producer.
   absl::Status Flush(int64_t timeout_ms = -1);
   absl::Status Flush(std::chrono::milliseconds timeout) { return Flush(timeout.count()); }
 

@@ -56,9 +56,9 @@ class CAIRN_EXPORT TransactionalProducer {
 
   // Discards the records, and makes `consumer` read again from its committed offsets. Errors:
   // FAILED_PRECONDITION with PRODUCER_FENCED if another instance has started, or with
-  // TRANSACTION_OVER if a Commit without an answer has succeeded. After the transaction's own
-  // timeout, Commit fails with PRODUCER_FENCED, but Abort succeeds. After UNKNOWN_TRANSACTION,
-  // create a new producer.
+  // TRANSACTION_OVER if a Commit without an answer has succeeded; the next transaction can then
+  // begin. After the transaction's own timeout, Commit fails with PRODUCER_FENCED, but Abort
+  // succeeds. After UNKNOWN_TRANSACTION, create a new producer.
   absl::Status Abort(GroupConsumer* consumer = nullptr);
 
  private:

@@ -148,7 +148,14 @@ class TransactionalProducer::Impl {
   absl::Status Abort(client::GroupPositions* positions) {
     if (failure_.ok() && !prepared_)
       failure_ = absl::AbortedError("the transaction is being aborted; call Abort");
-    CAIRN_RETURN_IF_ERROR(End(false));
+    const absl::Status aborted = End(false);
+    // The last Commit has succeeded. Finishing it makes the producer ready for the next
+    // transaction.
+    if (prepared_ && base::HasReason(aborted, base::reason::kTransactionOver)) {
+      const absl::Status committed = Commit(positions);
+      if (InvitesAnotherCommit(committed)) return committed;
+    }
+    CAIRN_RETURN_IF_ERROR(aborted);
     return positions == nullptr ? absl::OkStatus() : positions->Rewind();
   }
 

@@ -17,6 +17,14 @@ constexpr int64_t kRetryNs = 200 * kNsPerMs;
 constexpr int64_t kJoinNs = 35LL * 60'000 * kNsPerMs;
 constexpr int64_t kShortCallNs = 5'000 * kNsPerMs;
 constexpr int64_t kCommitNs = 10'000 * kNsPerMs;
+// These take at least five seconds, which covers a change of the coordinator.
+constexpr int kMaxFailedJoins = 25;
+
+template <typename Answer>
+bool ReachedCoordinator(const absl::StatusOr<Answer>& answer) {
+  return answer.ok() && answer->error != ErrorCode::kNotCoordinator &&
+         answer->error != ErrorCode::kCoordinatorNotAvailable;
+}
 
 std::map<std::string, int32_t> CountPartitions(const MemberSession::Dependencies& dependencies,
                                                const std::vector<kafka::Subscriber>& members) {
@@ -91,6 +99,7 @@ void MemberSession::Join() {
   state_ = State::kJoining;
   generation_ = -1;
   dependencies_.executor.Cancel(heartbeat_timer_);
+  EndSilence();
   JoinCall call{
       .group = options_.group,
       .join = {.who = {.member = member_, .instance = options_.instance, .user = options_.user},
@@ -111,6 +120,9 @@ void MemberSession::Join() {
 
 void MemberSession::TakeJoined(const absl::StatusOr<JoinAnswer>& answer) {
   const auto again = [](MemberSession& self) { self.Join(); };
+  failed_joins_ = ReachedCoordinator(answer) ? 0 : failed_joins_ + 1;
+  if (failed_joins_ > kMaxFailedJoins) return SendElsewhere();
+
   if (!answer.ok()) {
     return IsPassing(answer.status()) ? Later(kRetryNs, again) : Fail(answer.status());
   }
@@ -255,10 +267,17 @@ void MemberSession::HeartbeatLater() {
 
 // While the others have still to share, too: who waits for the leader's decision lives.
 void MemberSession::Heartbeat() {
+  // The other half of the session is for the client to reach another node.
+  if (!silence_timer_) {
+    silence_timer_ =
+        dependencies_.executor.PostAfter(int64_t{options_.session_ms} / 2 * kNsPerMs,
+                                         [self = shared_from_this()] { self->SendElsewhere(); });
+  }
   AskOn(HeartbeatCall{.group = options_.group, .who = Self()}, kShortCallNs,
         [](MemberSession& self, const absl::StatusOr<Outcome>& answer) {
           self.HeartbeatLater();
-          if (!answer.ok()) return;  // what lasts is an error of joining, too
+          if (!ReachedCoordinator(answer)) return;
+          self.EndSilence();
           switch (answer->error) {
             case ErrorCode::kNone:
               if (self.state_ == State::kOwning && self.TopicsHaveChanged()) self.Revoke();
@@ -275,6 +294,11 @@ void MemberSession::Heartbeat() {
               return;  // a coordinator that changes
           }
         });
+}
+
+void MemberSession::EndSilence() {
+  if (silence_timer_) dependencies_.executor.Cancel(*silence_timer_);
+  silence_timer_.reset();
 }
 
 // Partitions that the leader has not given out, or that are gone.
@@ -334,6 +358,13 @@ void MemberSession::Fail(absl::Status why) {
   if (listener != nullptr) listener->OnEnd(std::move(why));
 }
 
+// This node may be cut off, and the client would read on while the group has forgotten it.
+void MemberSession::SendElsewhere() {
+  const std::shared_ptr<MemberListener> listener = listener_;
+  End(Leaving::kMayComeBack, [] {});
+  if (listener != nullptr) listener->OnEnd(StatusOf(ErrorCode::kNotCoordinator, options_.group));
+}
+
 void MemberSession::Stop(Leaving leaving, absl::AnyInvocable<void()> done) {
   dependencies_.executor.Post(
       [self = shared_from_this(), leaving, done = std::move(done)]() mutable {
@@ -348,6 +379,7 @@ void MemberSession::End(Leaving leaving, absl::AnyInvocable<void()> done) {
   listener_ = nullptr;
   ++round_;
   dependencies_.executor.Cancel(heartbeat_timer_);
+  EndSilence();
   // Static members are away for a while, and come back.
   const bool stays = leaving == Leaving::kMayComeBack || !options_.instance.empty();
   if (!is_member || stays) return done();

@@ -111,9 +111,11 @@ class MemberSession final : public std::enable_shared_from_this<MemberSession> {
   void ReadOffsets(const std::vector<kafka::TopicPartitions>& assigned);
   void HeartbeatLater();
   void Heartbeat();
+  void EndSilence();
   bool TopicsHaveChanged() const;
   void Revoke();
   void Fail(absl::Status why);
+  void SendElsewhere();
   void End(Leaving leaving, absl::AnyInvocable<void()> done);
 
   const Dependencies dependencies_;
@@ -129,6 +131,8 @@ class MemberSession final : public std::enable_shared_from_this<MemberSession> {
   bool owns_ = false;                       // the client may be reading
   std::map<std::string, int32_t> counted_;  // of a leader: partitions by topic, when it decided
   env::Executor::TimerId heartbeat_timer_ = 0;
+  std::optional<env::Executor::TimerId> silence_timer_;  // while heartbeats reach no coordinator
+  int failed_joins_ = 0;                                 // in a row, for the same reason
 };
 
 }  // namespace cairn::groups

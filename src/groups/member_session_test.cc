@@ -263,6 +263,25 @@ TEST_F(MemberSessionTest, ACoordinatorThatIsAwayIsWaitedFor) {
   EXPECT_EQ(one.heard->revocations, 0);
 }
 
+TEST_F(MemberSessionTest, ANodeThatReachesNoCoordinatorSendsItsClientsElsewhereInTime) {
+  const Client member = Begin({.session_ms = 10'000});
+  executor_.RunFor(kSecondNs);
+  route_.refusal = absl::UnavailableError("cut off");
+  executor_.RunFor(7 * kSecondNs);
+  EXPECT_TRUE(absl::IsUnavailable(member.heard->ended.value_or(absl::OkStatus())));
+
+  route_.refusal = absl::OkStatus();
+  const MemberShare& share = member.heard->share;
+  const Client moved = Begin({.member = share.member, .generation = share.generation});
+  executor_.RunFor(kSecondNs);
+  EXPECT_EQ(moved.heard->share.generation, share.generation);
+
+  route_.refusal = absl::UnavailableError("cut off");
+  const Client joining = Begin();
+  executor_.RunFor(7 * kSecondNs);
+  EXPECT_TRUE(absl::IsUnavailable(joining.heard->ended.value_or(absl::OkStatus())));
+}
+
 TEST_F(MemberSessionTest, ACoordinatorThatIsTooOldEndsIt) {
   route_.refusal = absl::UnimplementedError("node 2 (b) is older; upgrade it");
   const Client one = Begin();

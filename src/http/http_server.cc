@@ -459,6 +459,7 @@ class HttpServer::Session : public std::enable_shared_from_this<Session> {
   }
 
   void Answer(const Response& response, bool keep_alive, bool head_only) {
+    if (shared_->users.is_isolated && shared_->users.is_isolated()) keep_alive = false;
     Send(response, keep_alive, head_only, [self = shared_from_this(), keep_alive] {
       if (!keep_alive) return self->Close();
       self->NextRequest();

@@ -69,6 +69,9 @@ class HttpServer {
     // Empty: all clients are anonymous.
     std::function<std::optional<base::PoolUser>(const Request&)> pool_user;
     port::ClientTable* clients = nullptr;  // null: connections are not listed
+    // While the node is cut off from its cluster, each response closes its connection, so that a
+    // load balancer chooses another node. Empty: never.
+    std::function<bool()> is_isolated = nullptr;
   };
 
   // `executor` is the one the connections work on; it outlives the server.

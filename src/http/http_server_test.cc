@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <future>
 #include <memory>
 #include <string>
@@ -50,7 +51,8 @@ class HttpServerTest : public testing::Test {
           EXPECT_THAT(std::string(peer), StartsWith("127.0.0.1:"));
           refused_ += std::string(why) + "\n";
         },
-        std::move(log_in));
+        std::move(log_in),
+        HttpServer::Users{.is_isolated = [this] { return is_isolated_.load(); }});
     auto listener = loop_.Listen("127.0.0.1:0");
     ASSERT_TRUE(listener.ok()) << listener.status();
     listener_ = *std::move(listener);
@@ -86,6 +88,7 @@ class HttpServerTest : public testing::Test {
   std::unique_ptr<env::Listener> listener_;
   std::unique_ptr<HttpServer> server_;
   std::string address_;
+  std::atomic<bool> is_isolated_ = false;
   std::promise<RouteTable::Respond> respond_;  // of the first request for /slow or /wait
   std::promise<void> abandoned_;               // that for /wait
   std::string slow_address_;
@@ -334,6 +337,14 @@ TEST_F(HttpServerTest, ADelayedLoginOutlastsTheTimeOfAnIdleConnection) {
   RawClient client(address_);
   client.Send("GET /hello HTTP/1.0\r\nAuthorization: Basic eDp5\r\n\r\n");
   EXPECT_THAT(client.ReceiveAll(), HasSubstr(" 401 "));
+}
+
+TEST_F(HttpServerTest, AnIsolatedNodeKeepsNoConnectionAlive) {
+  StartServer();
+  is_isolated_ = true;
+  RawClient client(address_);
+  client.Send("GET /hello HTTP/1.1\r\nHost: a\r\n\r\n");
+  EXPECT_THAT(client.ReceiveAll(), HasSubstr("Connection: close\r\n"));
 }
 
 TEST_F(HttpServerTest, AnswersBusyOverTheConnectionLimit) {

@@ -81,6 +81,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
     Mailbox& mailbox;
     const RequestMemory& memory;
     Keepalive keepalive;
+    std::function<bool()> is_isolated;
     const base::MemoryPool* responses;  // may be null
     const PoolUserOf& pool_user;
     // Makes the stream for a request, which deletes itself.

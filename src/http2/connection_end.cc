@@ -81,6 +81,12 @@ void Connection::Poll(int64_t now) {
     awaits_late_calls_ = true;
     Retire(CloseReason::kIdle, "the connection has had no call for 15 minutes");
   }
+  // A load balancer keeps open connections. A young one stays, because there may be no better node.
+  constexpr int64_t kMinIsolatedAgeNs = 5'000'000'000;
+  if (!drain_reason_ && now - started_ns_ > kMinIsolatedAgeNs && context_.is_isolated()) {
+    awaits_late_calls_ = true;
+    Retire(CloseReason::kIsolated, "this node is cut off from the cluster");
+  }
   Flush();
 }
 

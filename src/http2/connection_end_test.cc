@@ -148,6 +148,17 @@ TEST_F(ConnectionEndTest, AnIdleConnectionEndsGracefully) {
   EXPECT_THAT(closed_, ElementsAre("idle"));
 }
 
+TEST_F(ConnectionEndTest, AnIsolatedNodeSendsItsClientsElsewhere) {
+  const auto client = Connect();
+  Run(10 * kSecond);
+  EXPECT_FALSE(client->received_goaway());
+
+  application_.is_isolated = [] { return true; };
+  Run(5 * kSecond);
+  EXPECT_FALSE(client->is_open());
+  EXPECT_EQ(client->goaway_reason(), "isolated");
+}
+
 TEST_F(ConnectionEndTest, APausedReaderEndsOnlyWhenItsMemoryIsNeededAndThenAlone) {
   constexpr uint32_t kEnhanceYourCalm = 11;
   const auto client = Connect({.window_bytes = 10'000});

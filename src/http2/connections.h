@@ -46,6 +46,8 @@ struct Application {
   // The quotas of gRPC clients. Null: there are none.
   Throttle throttle = nullptr;
   port::AdmitUser admit_user = nullptr;
+  // Whether the node is cut off from its cluster. Called on the loops.
+  std::function<bool()> is_isolated = [] { return false; };
   // The pool that responses hold shares of. Null: there is none.
   const base::MemoryPool* responses = nullptr;
   PoolUserOf pool_user = [](const Caller*, const std::string&) { return base::PoolUser(); };

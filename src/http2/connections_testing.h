@@ -82,7 +82,7 @@ class ConnectionsTest : public testing::Test {
   TestServices services_;
   std::string refused_;
   std::vector<std::string> closed_;  // the reasons
-  const Application application_{
+  Application application_{
       .methods = services_.methods,
       .encode_status =
           [](const absl::Status& status) {

@@ -21,11 +21,13 @@ namespace {
 
 // The registry that the stored records of _schemas describe.
 struct StoredRegistry {
-  explicit StoredRegistry(int64_t since_ms) : undelete_since_ms(since_ms) {}
+  explicit StoredRegistry(int64_t since_ms, std::optional<int64_t> chosen_ms = std::nullopt)
+      : undelete_since_ms(since_ms), until_ms(chosen_ms) {}
 
   void Apply(uint64_t offset, int64_t time_ms, const log::RecordView& record) {
     const std::string_view key = record.key.value_or("");
     current.Apply(offset, key, record.value);
+    if (until_ms && time_ms <= *until_ms) chosen.Apply(offset, key, record.value);
     if (undelete_since_ms == INT64_MAX) return;
 
     if (!record.value && time_ms >= undelete_since_ms) undeleted_keys.emplace(key);
@@ -33,7 +35,9 @@ struct StoredRegistry {
   }
 
   const int64_t undelete_since_ms;
+  const std::optional<int64_t> until_ms;
   schemas::SchemaTable current;
+  schemas::SchemaTable chosen;  // as it was at until_ms
   // It keeps the versions that were deleted permanently since then, even if a subject has used
   // their numbers again.
   schemas::SchemaTable undeleted;
@@ -94,7 +98,12 @@ class SchemaRestore {
   }
 
  private:
-  enum class Age : uint8_t { kLatest, kEarlier };  // of a bundle
+  // Of a bundle.
+  enum class Age : uint8_t {
+    kLatest,
+    kChosen,   // the subjects of the topics get its active versions
+    kEarlier,  // its versions are only made readable
+  };
   // Of _schemas.
   enum class State : uint8_t {
     kNotCopied,
@@ -205,7 +214,7 @@ class SchemaRestore {
       work_.warnings.emplace_back("the stored copy of _schemas may be incomplete");
     const int64_t deleted_ms =
         std::min(LastWriteOfDeletedMs(ids), choice_.until_ms.value_or(INT64_MAX));
-    StoredRegistry registry(deleted_ms);
+    StoredRegistry registry(deleted_ms, choice_.until_ms);
     CAIRN_RETURN_IF_ERROR(ReadChain(chain, registry));
     if (const std::string problem = registry.current.Problem(); !problem.empty())
       work_.warnings.push_back(problem);
@@ -214,6 +223,12 @@ class SchemaRestore {
     CAIRN_RETURN_IF_ERROR(Bring(current, ids,
                                 state_ == State::kToMerge ? schemas::SubjectScope::kAll
                                                           : schemas::SubjectScope::kOfTopics));
+    // An earlier restore to another time may have made other versions active.
+    if (state_ == State::kToMerge && work_.cluster != choice_.into) {
+      schemas::Bundle chosen = choice_.until_ms ? BundleOf(registry.chosen) : current;
+      chosen.last_id = current.last_id;
+      CAIRN_RETURN_IF_ERROR(Bring(chosen, ids, schemas::SubjectScope::kOfTopics, Age::kChosen));
+    }
     if (deleted_ms == INT64_MAX) return absl::OkStatus();
     if (!registry.undeleted_keys.empty())
       CAIRN_RETURN_IF_ERROR(BringUndeleted(registry.undeleted, current.last_id, ids));
@@ -261,7 +276,8 @@ class SchemaRestore {
         target_.Registry(),
         {.mode = schemas::TransferOptions::Mode::kMerge,
          .id_gap = is_same_cluster ? 0 : broker::kSchemaIdGap,
-         .keeps_latest = is_same_cluster || state_ == State::kCut || age == Age::kEarlier});
+         .keeps_latest = is_same_cluster || state_ == State::kCut || age == Age::kEarlier,
+         .follows_deletions = age == Age::kChosen});
     const auto verdicts = transfer.RunFor(bundle, topics, scope);
     if (!verdicts.ok()) {
       if (!absl::IsUnimplemented(verdicts.status()))
@@ -279,6 +295,7 @@ class SchemaRestore {
     CAIRN_RETURN_IF_ERROR(WarnOfDeletedSubjects(transfer, bundle, topics));
     for (const std::string& line : verdicts->others)
       (is_whole ? work_.findings : work_.warnings).push_back("schema " + line);
+    for (const std::string& line : verdicts->warnings) WarnOnce("schema " + line);
     if (!transfer.refusal().ok() && !is_same_cluster) {
       work_.warnings.push_back(base::StrCat(
           choice_.into == base::Uuid() ? "if the backup is of another cluster, " : "",
@@ -301,15 +318,18 @@ class SchemaRestore {
     for (const schemas::TopicToCopy& topic : topics) {
       for (const std::string& subject : {topic.name + "-key", topic.name + "-value"}) {
         CAIRN_ASSIGN_OR_RETURN(const bool is_deleted, transfer.IsDeletedThere(bundle, subject));
-        std::string warning = base::StrCat("the subject ", subject,
-                                           " stays deleted, so its records can be read, but "
-                                           "producers may fail; register its schema again");
-        if (is_deleted && std::ranges::count(work_.warnings, warning) == 0) {
-          work_.warnings.push_back(std::move(warning));
-        }
+        if (!is_deleted) continue;
+        WarnOnce(base::StrCat("the subject ", subject,
+                              " stays deleted, so its records can be read, but "
+                              "producers may fail; register its schema again"));
       }
     }
     return absl::OkStatus();
+  }
+
+  void WarnOnce(std::string warning) {
+    if (std::ranges::count(work_.warnings, warning) == 0)
+      work_.warnings.push_back(std::move(warning));
   }
 
   std::vector<size_t> IndexesOf(const std::set<std::string>& ids) const {

@@ -5,6 +5,7 @@
 
 #include "api/status_codec.h"
 #include "base/strings.h"
+#include "cluster/node/health_check.h"
 #include "cluster/node/reports.h"
 #include "decoding/schema_registry.h"
 #include "monitoring/http_guard.h"
@@ -121,6 +122,7 @@ void Server::Impl::StartHttp2(const security::CurrentTls* tls) {
       .on_unbelieved = TlsRefused(),
       .throttle = services_->throttle(),
       .admit_user = AdmitUser(),
+      .is_isolated = [this] { return node_->health().IsCutOff(); },
       .responses = &node_->response_memory(),
       .clients = &clients_};
   if (config_.names_clients()) {
@@ -262,7 +264,8 @@ void Server::Impl::StartHttp() {
       http::HttpServer::Users{.challenge = config_.passwords ? "" : "Bearer realm=\"cairn\"",
                               .admit = AdmitUser(),
                               .pool_user = pool_user,
-                              .clients = &clients_});
+                              .clients = &clients_,
+                              .is_isolated = [this] { return node_->health().IsCutOff(); }});
 }
 
 MetricSources Server::Impl::Sources() {

@@ -205,6 +205,12 @@ class SitesTest(LabCase):
         self.assertEqual(restored.run("consume", "orders", "--decode"), 'old\n{"n":21}\n{"n":21}\n')
         self.assertEqual(succeed(restored.ports[0], "GET", "/subjects/orders-value/versions/latest"), latest)
 
+        later = evolve(lost, "after the first restore")
+        lost.run("backup", backup)
+        restored.run("restore", "--from", backup)
+        self.assertEqual(everything(restored), everything(lost))
+        restored.run("produce", "orders", "--jsonl", stdin=line_with(later))
+
     def test_a_restore_to_a_time_brings_back_a_subject_that_was_deleted_since(self):
         site = self.site("careless")
         backups = {str(self.lab.directory / "of-all"): (), str(self.lab.directory / "of-one"): ("orders",)}

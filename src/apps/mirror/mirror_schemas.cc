@@ -156,6 +156,7 @@ void MirrorSchemas::Admit(mirror::FollowedTopics& followed,
   const schemas::TopicVerdicts known =
       verdicts.value_or(settled_ ? settled_->verdicts : schemas::TopicVerdicts());
   for (const std::string& line : known.others) notes_.Once("warning: schema " + line);
+  for (const std::string& line : known.warnings) notes_.Once("warning: schema " + line);
   for (const auto& [name, why] : known.topics) {
     if (absl::IsAlreadyExists(why) && followed.contains(name)) {
       followed[name].status =
@@ -211,6 +212,7 @@ absl::StatusOr<MirrorSchemas::Findings> MirrorSchemas::CheckTopics(const Topics&
         .push_back(base::StrCat(name, ": schema ", why.message()));
   }
   for (const std::string& line : verdicts->others) found.warnings.push_back("schema " + line);
+  for (const std::string& line : verdicts->warnings) found.warnings.push_back("schema " + line);
   if (source_.has_topic() && Merges(local)) found.warnings.emplace_back(kMergedWarning);
   return found;
 }

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/functional/function_ref.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "base/json.h"
@@ -109,6 +110,15 @@ std::set<std::pair<std::string, int32_t>> ListedUses(const Call& call, const Sto
   return uses;
 }
 
+bool HasActiveReferrer(const Call& call, int32_t number) {
+  const auto is_active = [](const auto& use) {
+    return !use.first->second.Find(use.second)->deleted;
+  };
+  return std::ranges::any_of(call.table.Referrers(call.request.subject, number), [&](int32_t id) {
+    return std::ranges::any_of(call.table.Find(id)->uses, is_active);
+  });
+}
+
 }  // namespace
 
 Reply ListSubjects(Call& call) {
@@ -147,7 +157,13 @@ Reply ListSchemas(Call& call) {
 }
 
 Reply GetVersion(Call& call) {
-  CAIRN_ASSIGN_OR_RETURN(const Version version, call.FindVersion(call.deleted()));
+  auto found = call.FindVersion(call.deleted());
+  // An import can leave an active schema with a soft-deleted reference, which clients must find.
+  if (!found.ok() && absl::ascii_isdigit(static_cast<unsigned char>(call.request.item[0]))) {
+    const auto deleted = call.FindVersion(Deleted::kIncluded);
+    if (deleted.ok() && HasActiveReferrer(call, deleted->number)) found = deleted;
+  }
+  CAIRN_ASSIGN_OR_RETURN(const Version version, found);
   return VersionReply(call, version);
 }
 

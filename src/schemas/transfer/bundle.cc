@@ -66,14 +66,6 @@ bool Bundle::HasSubject(const std::string& subject) const {
   return first != versions.end() && first->first.first == subject;
 }
 
-std::set<std::string> Bundle::SubjectsOf(const std::string& topic) const {
-  std::set<std::string> subjects;
-  for (const auto& [subject, number] : OfTopic(topic)) {
-    if (IsSubjectOfTopic(subject, topic)) subjects.insert(subject);
-  }
-  return subjects;
-}
-
 std::vector<Version> Bundle::VersionsOf(const std::string& subject) const {
   std::vector<Version> found;
   for (auto at = versions.lower_bound({subject, 0});

@@ -38,8 +38,6 @@ struct Bundle {
   VersionKeys OfRecordNames() const;
 
   bool HasSubject(const std::string& subject) const;
-  // The subjects of OfTopic, without those that they only refer to.
-  std::set<std::string> SubjectsOf(const std::string& topic) const;
   std::vector<Version> VersionsOf(const std::string& subject) const;  // ascending
 };
 

@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "decoding/registry_http.h"
+#include "schemas/api/call.h"
 #include "schemas/api/references.h"
 
 namespace cairn::schemas {
@@ -157,7 +158,9 @@ absl::StatusOr<VersionKey> Transfer::Bring(const Bundle& bundle, const VersionKe
     if (arrived == arrived_.end()) {
       has_references = false;
     } else {
-      std::tie(to.subject, to.version) = arrived->second.here;
+      const VersionKey& here = arrived->second.here;
+      if (!entry.deleted && here != arrived->first) moved_references_[arrived->first] = here;
+      std::tie(to.subject, to.version) = here;
     }
   }
   Json body = WriteVersion(key.first, {key.second, entry.id, entry.deleted}, entry.schema);
@@ -244,29 +247,61 @@ absl::StatusOr<bool> Transfer::IsDeletedThere(const Bundle& bundle,
   return !there.empty() && ActiveIds(there).empty();
 }
 
-absl::Status Transfer::FollowDeletions(const Bundle& bundle, const std::string& subject) {
-  const std::vector<int32_t> wanted = ActiveIds(bundle.VersionsOf(subject));
-  const auto followed = followed_.find(subject);
-  if (followed != followed_.end() && followed->second == wanted) return absl::OkStatus();
+absl::Status Transfer::FollowDeletions(const Bundle& bundle, const std::string& subject,
+                                       Users users, std::vector<std::string>& warnings) {
+  const std::vector<Version> versions = bundle.VersionsOf(subject);
+  const std::vector<int32_t> wanted = ActiveIds(versions);
+  std::optional<std::vector<int32_t>>& followed = followed_[subject];
+  if (followed == wanted) return absl::OkStatus();
 
   CAIRN_ASSIGN_OR_RETURN(const std::vector<Version> there, VersionsThere(bundle, subject));
   const std::vector<int32_t> active = ActiveIds(there);
-  const bool has_own_version =
-      std::ranges::any_of(active, [&](int32_t id) { return id > bundle.last_id; });
-  if (!there.empty() && !has_own_version && active != wanted) {
-    if (options_.mode == TransferMode::kCompare || !refusal_.ok()) {
-      return absl::FailedPreconditionError(base::StrCat("the active IDs are ", ListIds(active),
-                                                        " here, but ", ListIds(wanted),
-                                                        " at the source"));
-    }
-    for (const Version& change : ChangesToActivate(there, wanted)) {
-      const Json body = {
-          {"version", change.number}, {"id", change.id}, {"active", !change.deleted}};
-      CAIRN_RETURN_IF_ERROR(
-          Post("/schemas/import/" + decoding::EscapeSubject(subject), body).status());
-    }
+  if (there.empty() || active == wanted) {
+    followed = wanted;
+    return absl::OkStatus();
   }
-  followed_[subject] = wanted;
+
+  // The source no longer lists a version that it has deleted permanently.
+  const auto is_of_source = [&](int32_t id) {
+    if (users == Users::kOneTopic) return id <= bundle.last_id;
+    return std::ranges::count(versions, id, &Version::id) > 0 ||
+           (followed && std::ranges::count(*followed, id) > 0);
+  };
+  const std::string difference = base::StrCat("the active IDs are ", ListIds(active), " here, but ",
+                                              ListIds(wanted), " at the source");
+  if (!std::ranges::all_of(active, is_of_source)) {
+    warnings.push_back(base::StrCat("subject ", subject, ": ", difference));
+    return absl::OkStatus();
+  }
+  if (options_.mode == TransferMode::kCompare || !refusal_.ok()) {
+    return absl::FailedPreconditionError(difference);
+  }
+
+  for (const Version& change : ChangesToActivate(there, wanted)) {
+    const Json body = {{"version", change.number}, {"id", change.id}, {"active", !change.deleted}};
+    CAIRN_RETURN_IF_ERROR(
+        Post("/schemas/import/" + decoding::EscapeSubject(subject), body).status());
+  }
+  followed = wanted;
+  return absl::OkStatus();
+}
+
+absl::Status Transfer::FollowTopic(const Bundle& bundle, const TopicToCopy& topic,
+                                   const VersionKeys& needed, std::vector<std::string>& warnings) {
+  std::set<std::string> subjects;
+  for (const VersionKey& key : needed) subjects.insert(key.first);
+  for (const std::string& subject : subjects) {
+    const bool is_own = IsSubjectOfTopic(subject, topic.name);
+    const bool is_record_name = topic.uses_record_names && TopicOfSubject(subject) == subject;
+    if (!is_own && !is_record_name) continue;  // only some of its versions are copied
+
+    const absl::Status followed =
+        FollowDeletions(bundle, subject, is_own ? Users::kOneTopic : Users::kAnyTopic, warnings);
+    if (followed.ok()) continue;
+    if (!absl::IsFailedPrecondition(followed)) return followed;
+    return absl::FailedPreconditionError(
+        base::StrCat("updates of ", subject, ": ", followed.message()));
+  }
   return absl::OkStatus();
 }
 
@@ -296,20 +331,22 @@ absl::StatusOr<TopicVerdicts> Transfer::RunFor(const Bundle& bundle,
       if (IsSubjectOfTopic(subject, topic.name))
         worst.Update(absl::FailedPreconditionError(base::StrCat(subject, ": ", why)));
     }
-    for (const std::string& subject : bundle.SubjectsOf(topic.name)) {
-      if (!options_.follows_deletions || !worst.ok()) break;
-      const absl::Status followed = FollowDeletions(bundle, subject);
-      if (followed.ok()) continue;
-      if (!absl::IsFailedPrecondition(followed)) return followed;
-      worst = absl::FailedPreconditionError(
-          base::StrCat("updates of ", subject, ": ", followed.message()));
+    if (options_.follows_deletions && worst.ok()) {
+      worst = FollowTopic(bundle, topic, needed, verdicts.warnings);
+      if (!absl::IsFailedPrecondition(worst)) CAIRN_RETURN_IF_ERROR(worst);
     }
     if (!worst.ok()) verdicts.topics[topic.name] = std::move(worst);
   }
+  for (const auto& [key, here] : moved_references_) {
+    if (!options_.follows_deletions) break;  // no application moves with a copy of the past
+    verdicts.warnings.push_back(base::StrCat(
+        key.first, " version ", key.second, " is ", here.first, " version ", here.second,
+        " here, so change the applications that name it as a reference before they move"));
+  }
   for (const auto& [subject, number] : taken_guids_) {
-    verdicts.others.push_back(base::StrCat(subject, " version ", number,
-                                           ": its GUID names another schema here, so records "
-                                           "with that GUID in a header are decoded wrongly"));
+    verdicts.warnings.push_back(base::StrCat(subject, " version ", number,
+                                             ": its GUID names another schema here, so records "
+                                             "with that GUID in a header are decoded wrongly"));
   }
   for (const auto& [key, why] : others) verdicts.others.emplace_back(why.message());
   return verdicts;

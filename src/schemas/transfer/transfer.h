@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -33,8 +34,8 @@ struct TransferOptions {
   // The destination's subjects are as they should be, so a version that one lacks is added as
   // soft-deleted.
   bool keeps_latest = false;
-  // The subjects of the topics get the source's active versions. A subject is left alone if it has
-  // an active version that the destination registered itself.
+  // The subjects of the topics get the source's active versions. A subject only gets a warning if
+  // it has an active version that the destination may have registered itself.
   bool follows_deletions = false;
   // The source may also be a destination of this registry's schemas, with a reservation for them.
   bool may_be_mutual = false;
@@ -55,7 +56,8 @@ enum class SubjectScope : uint8_t { kOfTopics, kAll };
 struct TopicVerdicts {
   // The worst failure of each topic that has one, with the codes of TransferFailures.
   std::map<std::string, absl::Status> topics;
-  std::vector<std::string> others;  // failures that concern no known topic, and taken GUIDs
+  std::vector<std::string> others;  // failures that concern no known topic
+  std::vector<std::string> warnings;
 };
 
 class Transfer {
@@ -98,7 +100,11 @@ class Transfer {
   absl::StatusOr<std::vector<Version>> VersionsThere(const Bundle& bundle,
                                                      const std::string& subject) const;
   // Errors: FAILED_PRECONDITION if the active versions still differ; those of `post`.
-  absl::Status FollowDeletions(const Bundle& bundle, const std::string& subject);
+  absl::Status FollowTopic(const Bundle& bundle, const TopicToCopy& topic,
+                           const VersionKeys& needed, std::vector<std::string>& warnings);
+  enum class Users : uint8_t { kOneTopic, kAnyTopic };  // of a subject
+  absl::Status FollowDeletions(const Bundle& bundle, const std::string& subject, Users users,
+                               std::vector<std::string>& warnings);
 
   const RegistryPost post_;
   const TransferOptions options_;
@@ -109,7 +115,9 @@ class Transfer {
   std::map<std::string, bool> existed_;  // whether the destination had the subject at first
   std::set<std::string> diverged_;       // subjects with another history at the destination
   VersionKeys taken_guids_;              // their GUIDs name other schemas at the destination
-  std::map<std::string, std::vector<int32_t>> followed_;  // the active IDs that a subject has got
+  std::map<VersionKey, VersionKey> moved_references_;  // of active versions; to their keys there
+  // The active IDs that each subject has got.
+  std::map<std::string, std::optional<std::vector<int32_t>>> followed_;
 };
 
 }  // namespace cairn::schemas

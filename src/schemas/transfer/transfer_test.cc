@@ -184,6 +184,41 @@ TEST_F(SchemaTransferTest, TwoRegistriesThatFollowEachOtherStopReserving) {
   }
 }
 
+TEST_F(SchemaTransferTest, AReferenceThatGetsAnotherNumberIsNamedAndCanBeFetched) {
+  old_.Add("e", Enum("A"));
+  old_.Add("t-value", Referring("e"));
+  new_.Store("e", 1, 50, Enum("X"));
+  const auto verdicts = To(new_, {.mode = Mode::kMerge, .follows_deletions = true})
+                            .RunFor(BundleOf(*old_.table_), {{"t"}}, SubjectScope::kOfTopics);
+  EXPECT_THAT(verdicts.value().warnings,
+              testing::Contains(HasSubstr("e version 1 is e version 2 here")));
+  EXPECT_EQ(new_.Ask("GET", "/subjects/e/versions/2")["id"], 1);
+  EXPECT_EQ(new_.Ask("GET", "/subjects/e/versions/latest")["id"], 50);
+}
+
+TEST_F(SchemaTransferTest, ARecordNameFollowsOnlyIfItsVersionsAreKnownToBeTheSources) {
+  const TransferOptions options{.mode = Mode::kMerge, .follows_deletions = true};
+  const auto follow = [this](Transfer& transfer) {
+    return transfer.RunFor(BundleOf(*old_.table_), {{"t", true}}, SubjectScope::kOfTopics).value();
+  };
+  const auto replace_latest = [this](const std::string& symbols) {
+    old_.Ask("DELETE", "/subjects/Name");
+    old_.Ask("DELETE", "/subjects/Name?permanent=true");
+    return old_.Add("Name", Enum(symbols));
+  };
+  Transfer running = To(new_, options);
+  old_.Add("Name", Enum("BAD"));
+  follow(running);
+  const int good = replace_latest("A");
+  EXPECT_THAT(follow(running).warnings, IsEmpty());
+  EXPECT_EQ(new_.Ask("GET", "/subjects/Name/versions/latest")["id"], good);
+
+  replace_latest("AB");
+  Transfer restarted = To(new_, options);
+  EXPECT_THAT(follow(restarted).warnings, ElementsAre(HasSubstr("subject Name: the active IDs")));
+  EXPECT_EQ(new_.Ask("GET", "/subjects/Name/versions/latest")["id"], good);
+}
+
 TEST_F(SchemaTransferTest, AnImportDoesNotChangeWhatAGuidNames) {
   old_.Store("e", 1, 1, Enum("A"));
   old_.Store("t-value", 1, 2, Referring("e"));
@@ -195,7 +230,8 @@ TEST_F(SchemaTransferTest, AnImportDoesNotChangeWhatAGuidNames) {
 
   const TopicVerdicts verdicts = Merge({{"t"}});
   EXPECT_THAT(verdicts.topics, IsEmpty());
-  EXPECT_THAT(verdicts.others, ElementsAre(HasSubstr("t-value version 1: its GUID names another")));
+  EXPECT_THAT(verdicts.warnings,
+              ElementsAre(HasSubstr("t-value version 1: its GUID names another")));
   new_.CompactAndReload();
   EXPECT_EQ(new_.table_->Find(tag)->id, 4);
   EXPECT_NE(new_.table_->Find(2), nullptr);
