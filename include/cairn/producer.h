@@ -137,7 +137,7 @@ class CAIRN_EXPORT Producer {
   absl::Status Flush(int64_t timeout_ms = -1);
   absl::Status Flush(std::chrono::milliseconds timeout) { return Flush(timeout.count()); }
 
-  // Flush, then closes the streams; the producer takes nothing any more. Idempotent.
+  // Makes Produce fail from now on, flushes, and closes the streams. Idempotent.
   absl::Status Close(int64_t timeout_ms = -1);
   absl::Status Close(std::chrono::milliseconds timeout) { return Close(timeout.count()); }
 

@@ -48,7 +48,7 @@ absl::Status PartitionSender::Produce(const Record& record, size_t encoded_bytes
     {
       base::MutexLock lock(mutex_);
       needed = filler_.BudgetFor(encoded_bytes);
-      if (mode_ == Mode::kClosed) {
+      if (!refusal_.ok()) {
         if (budget > 0) context_.budget.Give(budget);
         return refusal_;
       }
@@ -169,6 +169,11 @@ SteadyTime PartitionSender::Tick(SteadyTime now) {
   return next;
 }
 
+void PartitionSender::StopAccepting(const absl::Status& refusal) {
+  const base::MutexLock lock(mutex_);
+  refusal_.Update(refusal);
+}
+
 void PartitionSender::FinishStream() {
   ProduceStream* stream = nullptr;
   {
@@ -202,7 +207,7 @@ void PartitionSender::Abandon(const absl::Status& status, const absl::Status& re
 }
 
 void PartitionSender::Close(const absl::Status& status, const absl::Status& refusal) {
-  if (mode_ != Mode::kClosed) refusal_ = refusal;
+  refusal_.Update(refusal);
   mode_ = Mode::kClosed;
   if (filler_.open() != nullptr) SealOpen();
   FailAll(status);

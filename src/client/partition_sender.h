@@ -57,6 +57,8 @@ class PartitionSender final : public ProduceStream::Handler {
   // Does what is due; returns when to be called next. By the timer thread.
   SteadyTime Tick(SteadyTime now);
 
+  // Produce fails with `refusal` from now on. The accepted records are still sent.
+  void StopAccepting(const absl::Status& refusal);
   // Half-closes the stream, if there is one: the broker ends it when all is answered. Nothing is
   // sent any more.
   void FinishStream();
@@ -127,7 +129,7 @@ class PartitionSender final : public ProduceStream::Handler {
 
   base::Mutex mutex_;
   Mode mode_ CAIRN_GUARDED_BY(mutex_) = Mode::kOpen;
-  absl::Status refusal_ CAIRN_GUARDED_BY(mutex_);  // of Produce, once it is closed
+  absl::Status refusal_ CAIRN_GUARDED_BY(mutex_);  // of Produce; OK while it accepts records
   BatchFiller filler_ CAIRN_GUARDED_BY(mutex_);
   std::deque<BatchPtr> queue_ CAIRN_GUARDED_BY(mutex_);
   size_t sent_ CAIRN_GUARDED_BY(mutex_) = 0;

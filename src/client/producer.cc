@@ -134,6 +134,7 @@ class Producer::Impl {
   absl::Status Close(int64_t timeout_ms) {
     CAIRN_RETURN_IF_ERROR(CheckMayWait());
     const SteadyTime deadline = client::DeadlineAfter(timeout_ms);
+    for (const auto& sender : senders_) sender->StopAccepting(IsClosed());
     absl::Status status = Flush(timeout_ms);
     for (const auto& sender : senders_) sender->FinishStream();
     WaitForStreams(std::min(deadline, std::chrono::steady_clock::now() + kCloseTimeout));

@@ -309,6 +309,19 @@ TEST(ProducerTest, ACallbackCannotWaitForItsOwnProducer) {
   EXPECT_TRUE(absl::IsFailedPrecondition(closed)) << closed;
 }
 
+TEST(ProducerTest, CloseStoresEachRecordThatAnotherThreadWasToldIsAccepted) {
+  const ScriptedBroker broker(StoreAll);
+  TestRun run(broker);
+  std::atomic<size_t> accepted = 0;
+  std::thread writer([&] {
+    while (run.producer().Produce({.value = "0"}).ok()) ++accepted;
+  });
+  while (accepted == 0) std::this_thread::yield();
+  EXPECT_EQ(run.producer().Close(), absl::OkStatus());
+  writer.join();
+  EXPECT_EQ(StoredNumbers(broker).size(), accepted);
+}
+
 TEST(ProducerTest, NamesAnUnknownTopicAndAWrongOption) {
   const ScriptedBroker broker(StoreAll);
   const auto client = Client::Create({.address = broker.address()});

@@ -14,6 +14,7 @@
 #include "env/posix.h"
 #include "env/waiting.h"
 #include "restore/saved_schemas.h"
+#include "schemas/transfer/transfer.h"
 #include "state/snapshots.h"
 
 namespace cairn::apps {
@@ -149,7 +150,13 @@ absl::Status BackUpSchemas(const std::shared_ptr<Client>& client, env::ObjectSto
   }
 
   std::set<std::string> ids;
-  for (const TopicInfo& topic : backup.topics) ids.insert(topic.id);
+  for (const TopicInfo& topic : backup.topics) {
+    ids.insert(topic.id);
+    const auto copied = schemas::TopicToCopyOf(topic.name, topic.settings.kafka_configs);
+    if (*bundle && schemas::LacksRecordNames(**bundle, copied)) {
+      omissions.warnings.push_back(base::StrCat(topic.name, ": ", schemas::kNoRecordNames));
+    }
+  }
   return restore::SaveSchemas(store, backup.cluster, ids, *bundle);
 }
 

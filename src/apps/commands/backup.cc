@@ -135,6 +135,16 @@ std::vector<PartitionRow> RowsOf(const archive::TopicList& list, const base::Uui
   return rows;
 }
 
+// For a partition that one run copies twice.
+void AddCounts(const backup::PartitionBackup& earlier, backup::PartitionBackup& total) {
+  total.records += earlier.records;
+  total.objects += earlier.objects;
+  total.bytes += earlier.bytes;
+  total.skipped += earlier.skipped;
+  total.copied_anew = total.copied_anew || earlier.copied_anew;
+  if (total.not_pruned.empty()) total.not_pruned = earlier.not_pruned;
+}
+
 absl::Status BackUpPartitions(const std::shared_ptr<Client>& client, env::ObjectStore& store,
                               bool verify, std::span<PartitionRow> rows, BackupResult& result) {
   const size_t count = rows.size();
@@ -144,6 +154,7 @@ absl::Status BackUpPartitions(const std::shared_ptr<Client>& client, env::Object
        .copy = [&](size_t i, backup::CopyProgress& progress) -> absl::Status {
          PartitionRow& row = rows[i];
          RemotePartition source(client, row.topic, row.chain.partition.value());
+         const backup::PartitionBackup earlier = row.done;
          CAIRN_ASSIGN_OR_RETURN(
              row.done, backup::BackUpPartition(source,
                                                {.store = &store,
@@ -153,6 +164,7 @@ absl::Status BackUpPartitions(const std::shared_ptr<Client>& client, env::Object
                                                 .verify = verify,
                                                 .delete_retention_ms = row.delete_retention_ms},
                                                row.chain, progress));
+         AddCounts(earlier, row.done);
          return absl::OkStatus();
        },
        .is_finding =
@@ -293,8 +305,10 @@ int BackUp(const Chosen& chosen, const BackupFlags& flags) {
         [](const PartitionRow& row) { return row.topic != broker::kSchemasTopic; });
     const std::span schemas(first_schema, rows.end());
     // An interrupted run has the schemas as of its start. The second call repeats any warning.
-    if (BackupOmissions repeated; schemas.empty())
-      CAIRN_RETURN_IF_ERROR(BackUpSchemas(*client, store, of_state, repeated));
+    BackupResult repeated;
+    CAIRN_RETURN_IF_ERROR(schemas.empty()
+                              ? BackUpSchemas(*client, store, of_state, repeated)
+                              : BackUpPartitions(*client, store, flags.verify, schemas, repeated));
     CAIRN_RETURN_IF_ERROR(
         BackUpPartitions(*client, store, flags.verify, {rows.begin(), first_schema}, result));
     CAIRN_RETURN_IF_ERROR(BackUpPartitions(*client, store, flags.verify, schemas, result));

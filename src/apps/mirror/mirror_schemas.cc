@@ -40,6 +40,11 @@ absl::StatusOr<schemas::TopicVerdicts> MirrorSchemas::Round(
   for (const schemas::TopicToCopy& topic : topics) names.push_back(topic.name);
   CAIRN_RETURN_IF_ERROR(source_.Read(names));
   const schemas::Bundle& bundle = source_.bundle();
+  for (const schemas::TopicToCopy& topic : topics) {
+    if (source_.has_topic() || !schemas::LacksRecordNames(bundle, topic)) continue;
+    notes_.Once(base::StrCat("warning: ", topic.name, ": ", schemas::kNoRecordNames));
+  }
+
   const auto here = std::ranges::find(local, broker::kSchemasTopic, &broker::TopicInfo::name);
   const broker::SharedMirror mirror =
       here != local.end() ? here->settings.mirror : broker::SharedMirror();

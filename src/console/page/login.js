@@ -41,7 +41,7 @@ const redirectUri = () => `${location.origin}/`;
 async function goToProvider() {
   tokenWorked = false;
   const [state, verifier] = [randomText(), randomText()];
-  sessionStorage.setItem(kStorageKey, JSON.stringify({ state, verifier, hash: location.hash }));
+  sessionStorage.setItem(kStorageKey, JSON.stringify({ state, verifier, place: location.search + location.hash }));
   const challenge = base64Url(
     new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(verifier))),
   );
@@ -84,7 +84,7 @@ async function obtainToken(grant) {
 async function finishLogin(query) {
   const begun = JSON.parse(sessionStorage.getItem(kStorageKey) ?? "{}");
   sessionStorage.removeItem(kStorageKey);
-  history.replaceState(null, "", `/${begun.hash ?? ""}`);
+  history.replaceState(null, "", `/${begun.place ?? ""}`);
   if (query.get("state") !== begun.state) throw new Error("this page did not start that login");
   if (!query.has("code")) throw new Error(query.get("error_description") ?? query.get("error"));
   await obtainToken({

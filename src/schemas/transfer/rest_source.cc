@@ -60,6 +60,23 @@ absl::Status FetchSubject(const RegistryGet& get, const std::string& subject, Bu
   return IsInContext(subject) ? absl::OkStatus() : FetchLevel(get, subject, bundle);
 }
 
+// Apicurio silently cuts the list, and a registry without pages returns all of it again.
+absl::StatusOr<std::set<std::string>> ListSubjects(const RegistryGet& get) {
+  std::set<std::string> subjects;
+  for (std::string target = "/subjects?deleted=true"; subjects.size() <= kMaxVersions;) {
+    const size_t before = subjects.size();
+    CAIRN_ASSIGN_OR_RETURN(const Json page, get(target));
+    for (const Json& subject : page) {
+      if (!subject.is_string()) return absl::UnavailableError("/subjects is not a list of names");
+      subjects.insert(TextOf(subject));
+    }
+    if (subjects.size() == before) return subjects;
+    target = base::StrCat("/subjects?deleted=true&offset=", subjects.size());
+  }
+  return absl::FailedPreconditionError(
+      base::StrCat("the registry has more than ", kMaxVersions, " subjects"));
+}
+
 // One response is consistent. Pages are needed only if the registry rejects it as too large.
 absl::Status FetchListed(const RegistryGet& get, Bundle& bundle) {
   constexpr size_t kShrinkFactor = 8;
@@ -95,10 +112,9 @@ absl::Status FetchUnlisted(const RegistryGet& get, Bundle& bundle) {
 
 absl::StatusOr<Bundle> FetchRegistry(const RegistryGet& get) {
   Bundle bundle;
-  CAIRN_ASSIGN_OR_RETURN(const Json subjects, get("/subjects?deleted=true"));
-  for (const Json& subject : subjects) {
-    if (!subject.is_string()) return absl::UnavailableError("/subjects is not a list of names");
-    CAIRN_RETURN_IF_ERROR(FetchSubject(get, TextOf(subject), bundle));
+  CAIRN_ASSIGN_OR_RETURN(const std::set<std::string> subjects, ListSubjects(get));
+  for (const std::string& subject : subjects) {
+    CAIRN_RETURN_IF_ERROR(FetchSubject(get, subject, bundle));
   }
   CAIRN_RETURN_IF_ERROR(FetchLevel(get, "", bundle));
   CAIRN_RETURN_IF_ERROR(FetchLastId(get, bundle));

@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "schemas/transfer/bundle.h"
@@ -51,6 +52,12 @@ struct TopicToCopy {
 };
 TopicToCopy TopicToCopyOf(const std::string& name,
                           const std::map<std::string, std::string>& configs);
+
+// A registry lists only the subjects that its user may read.
+bool LacksRecordNames(const Bundle& bundle, const TopicToCopy& topic);
+inline constexpr std::string_view kNoRecordNames =
+    "it uses RecordNameStrategy, but no such subject was found; the user that copies it needs "
+    "`describe` on the names of its records";
 
 enum class SubjectScope : uint8_t { kOfTopics, kAll };
 struct TopicVerdicts {

@@ -69,6 +69,14 @@ TEST_F(SchemaTransferTest, AnImportThatIsInterruptedAnywhereFreesNoIdAndResumes)
   }
 }
 
+TEST_F(SchemaTransferTest, AnImportReadsAllPagesOfARegistryThatCutsItsList) {
+  for (const std::string name : {"A", "B", "C"}) old_.Add(name, Enum(name));
+  const RegistryGet cuts = [this](const std::string& target) {
+    return Source()(target.starts_with("/subjects?") ? target + "&limit=2" : target);
+  };
+  EXPECT_EQ(FetchRegistry(cuts).value().versions.size(), 3U);
+}
+
 TEST_F(SchemaTransferTest, SavingIdsChangesNoSubjectOrLevel) {
   for (TestRegistry* site : {&old_, &new_}) {
     site->Add("e", Enum("A"));
