@@ -421,9 +421,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
 
     std::vector<FetchPart*> unknown;
     for (FetchPart& part : parts_) {
-      const bool needs_end =
-          IsElsewhere(part) && part.entries.empty() && part.error == ErrorCode::kNone;
-      if (needs_end && !FetchReader::HasEndsToReport(part)) unknown.push_back(&part);
+      if (IsElsewhere(part) && NeedsEnd(part)) unknown.push_back(&part);
     }
     if (unknown.empty() || call_->abandoned()) return Respond();
 
@@ -439,7 +437,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     if (session_.basis().access_version != AccessVersion()) DropDeniedRecords();
     ChargeRecords();
     for (FetchPart& part : parts_) {
-      if (part.entries.empty()) reader_.FinishEmpty(part, IsElsewhere(part));
+      reader_.FinishPart(part, IsElsewhere(part));
     }
 
     FetchResponse response;

@@ -22,7 +22,17 @@ struct EndsWait {
   }
 };
 
+// The end that this node knows may be older than the client, if it has read ahead for another.
+bool IsFirstReport(const FetchPart& part) {
+  return part.slot->sent.value_or(FetchEnds()).high_watermark == kafka::kNoOffset;
+}
+
 }  // namespace
+
+bool NeedsEnd(const FetchPart& part) {
+  if (part.error != kafka::ErrorCode::kNone) return false;
+  return IsFirstReport(part) || (part.entries.empty() && !FetchReader::HasEndsToReport(part));
+}
 
 void AwaitEnds(env::Executor& loop, const std::vector<FetchPart*>& parts,
                absl::AnyInvocable<void()> done) {
@@ -44,7 +54,8 @@ void AwaitEnds(env::Executor& loop, const std::vector<FetchPart*>& parts,
   };
   // After an error, the response has a retriable error for the partition.
   for (const FetchPart* const part : parts) {
-    part->target.partition->AwaitPlace(broker::LogPlace::End(), broker::EndIs::kKnown, on_answer);
+    const auto end = IsFirstReport(*part) ? broker::EndIs::kProven : broker::EndIs::kKnown;
+    part->target.partition->AwaitPlace(broker::LogPlace::End(), end, on_answer);
   }
 }
 

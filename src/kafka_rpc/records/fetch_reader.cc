@@ -247,7 +247,18 @@ bool FetchReader::HasEndsToReport(const FetchPart& part) {
   return part.asked.offset < end || (reported != kafka::kNoOffset && reported <= end);
 }
 
-void FetchReader::FinishEmpty(FetchPart& part, bool is_elsewhere) const {
+void FetchReader::FinishPart(FetchPart& part, bool is_elsewhere) const {
+  if (!part.entries.empty()) {
+    if (!is_elsewhere) return;
+    // The leader may have named a later end since the read.
+    const broker::Partition& partition = *part.target.partition;
+    const Offset log_start(static_cast<uint64_t>(part.ends.log_start));
+    const FetchEnds now = EndsOf(partition, log_start, partition.high_watermark());
+    part.ends.high_watermark = std::max(part.ends.high_watermark, now.high_watermark);
+    part.ends.stable_offset = std::max(part.ends.stable_offset, now.stable_offset);
+    return;
+  }
+
   if (is_elsewhere) {
     const broker::Partition& partition = *part.target.partition;
     part.ends = HasEndsToReport(part)

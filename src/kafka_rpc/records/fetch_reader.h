@@ -70,8 +70,8 @@ class FetchReader {
   void DropRecords(FetchPart& part);
   // For a part on another node, whose ends may be unknown or old. Only on the loop.
   static bool HasEndsToReport(const FetchPart& part);
-  // Sets the ends of a part that has no records.
-  void FinishEmpty(FetchPart& part, bool is_elsewhere) const;
+  // Sets the ends that the response reports.
+  void FinishPart(FetchPart& part, bool is_elsewhere) const;
   // The end of the local log, including uncommitted records.
   Offset LogEnd(GroupId group) const;
 
