@@ -271,6 +271,16 @@ absl::StatusOr<broker::TopicInfo> PromoteWithIdGap(const Context& context,
   return context.target.AlterTopic(topic.name, {.mirror = mirror});
 }
 
+// Whether the source may still assign schema IDs for the records of other mirror topics.
+absl::StatusOr<bool> HasReadOnlyTopics(const Context& context,
+                                       const std::vector<broker::TopicInfo>& except) {
+  CAIRN_ASSIGN_OR_RETURN(const auto topics, context.target.ListTopics());
+  return std::ranges::any_of(topics, [&except](const broker::TopicInfo& topic) {
+    return topic.settings.mirror.is_read_only() &&
+           std::ranges::count(except, topic.name, &broker::TopicInfo::name) == 0;
+  });
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<broker::TopicInfo>> Promote(const Context& context,
@@ -294,10 +304,14 @@ absl::StatusOr<std::vector<broker::TopicInfo>> Promote(const Context& context,
     broker::TopicMirror mirror = *topic.settings.mirror;
     mirror.promoted_ends = ends->at(topic.name);
     const absl::Status status = context.Retry([&]() -> absl::Status {
+      bool needs_gap = topic.name == broker::kSchemasTopic;
+      if (needs_gap && !options.force) {
+        CAIRN_ASSIGN_OR_RETURN(const bool has_others, HasReadOnlyTopics(context, topics));
+        needs_gap = has_others;
+      }
       CAIRN_ASSIGN_OR_RETURN(topic,
-                             options.force && topic.name == broker::kSchemasTopic
-                                 ? PromoteWithIdGap(context, topic, mirror)
-                                 : context.target.AlterTopic(topic.name, {.mirror = mirror}));
+                             needs_gap ? PromoteWithIdGap(context, topic, mirror)
+                                       : context.target.AlterTopic(topic.name, {.mirror = mirror}));
       return absl::OkStatus();
     });
     CAIRN_RETURN_IF_ERROR(

@@ -403,6 +403,18 @@ class SitesTest(LabCase):
         self.assertEqual(east.run("schema", "get", "--id", "2"), avro("not copied") + "\n")
         self.assertEqual(evolve(east, "back"), GAP + 3)
 
+    def test_a_mirror_of_the_schemas_is_not_trusted_when_it_is_behind_or_promoted_alone(self):
+        source, standby = self.site("staged"), Cairn(self.lab, "staging")
+        once = ("mirror", "run", "--once", "--from", source.address)
+        standby.run(*once)
+        evolve(source, "later")
+        standby.fails(*once, "orders", saying="the ID 2 is missing here")
+        standby.fails("mirror", "verify", "orders", saying="the ID 2 is missing here")
+
+        standby.run(*once)
+        standby.run("mirror", "promote", "_schemas", "--quiet-ms", "100")
+        self.assertGreater(register(standby.ports[0], "moved-value", avro("moved")), GAP)
+
     def test_a_standby_without_the_schemas_does_not_repeat_their_ids(self):
         source, standby = self.site("source"), Cairn(self.lab, "standby")
         standby.run("mirror", "run", "--once", "--from", source.address, "orders", "--without-schemas")

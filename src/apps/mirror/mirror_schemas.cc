@@ -55,9 +55,14 @@ absl::StatusOr<schemas::TopicVerdicts> MirrorSchemas::Round(
                            std::ranges::all_of(names, [&](const std::string& name) {
                              return bundle.OfTopic(name).empty();
                            });
-  if (here == local.end() ? is_needless || (is_selected && options_.imports)
-                          : is_of_source && mirror.is_read_only())
+  if (here == local.end() && (is_needless || (is_selected && options_.imports))) {
     return schemas::TopicVerdicts();
+  }
+  if (is_of_source && mirror.is_read_only()) {
+    if (is_selected) return schemas::TopicVerdicts();
+    // It may be behind, if no other process copies it.
+    return comparer_.RunFor(bundle, topics, schemas::SubjectScope::kOfTopics);
+  }
 
   if (options_.imports && settled_ && settled_->topics == names &&
       settled_->generation == source_.generation() &&
