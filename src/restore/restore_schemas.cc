@@ -78,7 +78,14 @@ class SchemaRestore {
     std::erase_if(
         saved, [](const SavedSchemas& one) { return one.bundle.ok() && !one.bundle->has_value(); });
     for (const SavedSchemas& one : saved) {
-      for (const std::string& id : one.topic_ids) open.erase(id);
+      for (const size_t i : IndexesOf(one.topic_ids)) {
+        // The user of that backup may not have seen the record names that an earlier one has.
+        const archive::ArchivedTopic& topic = work_.topics[i].archived;
+        const bool may_have_more =
+            schemas::TopicToCopyOf(topic.name, topic.kafka_settings).uses_record_names &&
+            work_.list.Find(std::string(broker::kSchemasTopic)) != nullptr;
+        if (!may_have_more) open.erase(topic.id.ToString());
+      }
     }
     if (state_ == State::kToMerge || (state_ != State::kCopied && !open.empty()))
       CAIRN_RETURN_IF_ERROR(BringFromTopic(kind, open));
@@ -230,8 +237,12 @@ class SchemaRestore {
       CAIRN_RETURN_IF_ERROR(Bring(chosen, ids, schemas::SubjectScope::kOfTopics, Age::kChosen));
     }
     if (deleted_ms == INT64_MAX) return absl::OkStatus();
-    if (!registry.undeleted_keys.empty())
+    if (!registry.undeleted_keys.empty()) {
+      // First, so that a subject is active if it was at that time.
+      if (choice_.until_ms)
+        CAIRN_RETURN_IF_ERROR(BringUndeleted(registry.chosen, current.last_id, ids));
       CAIRN_RETURN_IF_ERROR(BringUndeleted(registry.undeleted, current.last_id, ids));
+    }
 
     CAIRN_ASSIGN_OR_RETURN(const auto replaced,
                            backup::PlanReplacedCopies(store_, folder, deleted_ms));

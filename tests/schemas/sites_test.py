@@ -137,6 +137,10 @@ class SitesTest(LabCase):
         west.shop.run(*restore, "shop-a")
         self.assertEqual(west.shop.run("consume", "shop-a", "--decode"), '{"n":7}\n')
 
+        east.shop.run("topic", "create", "shop-named", "--config", "confluent.value.subject.name.strategy=RecordNameStrategy")
+        said = east.shop.attempt("backup", str(self.lab.directory / "named"), "shop-named").stderr
+        self.assertIn("only the subjects that this user may describe", said)
+
         saved.write_text(saved.read_text().replace("Order", "Other"))
         west.admin.fails(*restore, "shop-b", saying="wrong checksum")
         east.shop.fails("backup", str(backup), "shop-orders", "--verify-all", saying="wrong checksum")
@@ -225,6 +229,7 @@ class SitesTest(LabCase):
             site.run("backup", backup, *topics)
             site.run("restore", "--from", backup, "--topic", "orders", "--as", f"before-{number}", "--at", moment)
             self.assertEqual(site.run("consume", "orders", "--decode"), before)
+            succeed(site.ports[0], "GET", "/subjects/orders-value/versions/latest")
 
     def test_a_mirror_copies_a_schema_before_its_first_record(self):
         source, standby = self.site("evolving"), Cairn(self.lab, "reading")

@@ -61,14 +61,23 @@ absl::StatusOr<state::Document> TakeSnapshot(const std::shared_ptr<Client>& clie
 }
 
 absl::StatusOr<std::optional<schemas::Bundle>> ReadSchemasToSave(
-    const std::shared_ptr<Client>& client, const std::vector<TopicInfo>& topics) {
+    const std::shared_ptr<Client>& client, const std::vector<TopicInfo>& topics,
+    std::vector<std::string>& warnings) {
   if (std::ranges::count(topics, broker::kSchemasTopic, &TopicInfo::name) > 0) return std::nullopt;
   // A user who may not see the topic may still read some of its schemas.
-  if (absl::IsNotFound(Admin(client).DescribeTopic(std::string(broker::kSchemasTopic)).status()))
-    return schemas::Bundle();
+  const absl::Status seen =
+      Admin(client).DescribeTopic(std::string(broker::kSchemasTopic)).status();
+  if (absl::IsNotFound(seen)) return schemas::Bundle();
+
   std::vector<std::string> names;
   names.reserve(topics.size());
-  for (const TopicInfo& topic : topics) names.push_back(topic.name);
+  for (const TopicInfo& topic : topics) {
+    names.push_back(topic.name);
+    const auto copied = schemas::TopicToCopyOf(topic.name, topic.settings.kafka_configs);
+    if (copied.uses_record_names && absl::IsPermissionDenied(seen)) {
+      warnings.push_back(base::StrCat(topic.name, ": ", schemas::kHiddenRecordNames));
+    }
+  }
   RegistryClient registry(client->impl().options());
   return schemas::FetchForTopics(registry.Getter(), names);
 }
@@ -142,7 +151,7 @@ absl::StatusOr<state::Document> BackUpState(const std::shared_ptr<Client>& clien
 
 absl::Status BackUpSchemas(const std::shared_ptr<Client>& client, env::ObjectStore& store,
                            const StateBackup& backup, BackupOmissions& omissions) {
-  const auto bundle = ReadSchemasToSave(client, backup.topics);
+  const auto bundle = ReadSchemasToSave(client, backup.topics, omissions.warnings);
   if (!bundle.ok()) {
     omissions.LeaveOut("the schemas, without which records with schema IDs are unreadable",
                        bundle.status());
@@ -150,13 +159,7 @@ absl::Status BackUpSchemas(const std::shared_ptr<Client>& client, env::ObjectSto
   }
 
   std::set<std::string> ids;
-  for (const TopicInfo& topic : backup.topics) {
-    ids.insert(topic.id);
-    const auto copied = schemas::TopicToCopyOf(topic.name, topic.settings.kafka_configs);
-    if (*bundle && schemas::LacksRecordNames(**bundle, copied)) {
-      omissions.warnings.push_back(base::StrCat(topic.name, ": ", schemas::kNoRecordNames));
-    }
-  }
+  for (const TopicInfo& topic : backup.topics) ids.insert(topic.id);
   return restore::SaveSchemas(store, backup.cluster, ids, *bundle);
 }
 

@@ -41,8 +41,8 @@ absl::StatusOr<schemas::TopicVerdicts> MirrorSchemas::Round(
   CAIRN_RETURN_IF_ERROR(source_.Read(names));
   const schemas::Bundle& bundle = source_.bundle();
   for (const schemas::TopicToCopy& topic : topics) {
-    if (source_.has_topic() || !schemas::LacksRecordNames(bundle, topic)) continue;
-    notes_.Once(base::StrCat("warning: ", topic.name, ": ", schemas::kNoRecordNames));
+    if (!topic.uses_record_names || !source_.may_lack_subjects()) continue;
+    notes_.Once(base::StrCat("warning: ", topic.name, ": ", schemas::kHiddenRecordNames));
   }
 
   const auto here = std::ranges::find(local, broker::kSchemasTopic, &broker::TopicInfo::name);

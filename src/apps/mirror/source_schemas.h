@@ -27,6 +27,7 @@ class SourceSchemas {
   // It grows whenever the bundle changes.
   uint64_t generation() const { return generation_; }
   bool has_topic() const { return table_ != nullptr; }
+  bool may_lack_subjects() const { return !denial_.ok(); }  // those that the user may not describe
   const std::string& cluster_id() const { return cluster_id_; }
 
   // These require has_topic().

@@ -172,6 +172,26 @@ TEST_F(KafkaGatewayTest, AFetchThatCannotWaitReportsTheEndsOfAllPartitions) {
   }
 }
 
+TEST_F(KafkaGatewayTest, ANewConsumerDoesNotGetTheEndThatWasReadAheadForAnother) {
+  CreateTopic("orders");
+  const int leader = LeaderOf("orders");
+  const std::string& gateway = gateways_[static_cast<size_t>(FollowerOf("orders"))];
+  kafka::FetchRequest fetch{.max_wait_ms = 200, .min_bytes = 1};
+  fetch.topics.push_back({.name = "orders"});
+  fetch.topics[0].partitions.push_back({.partition = 0, .offset = 0, .max_bytes = 1 << 20});
+  int64_t& offset = fetch.topics[0].partitions[0].offset;
+
+  // The gateway does not wait long for a slow leader.
+  EXPECT_TRUE(Await([&] {
+    TestClient other(gateway);
+    other.Call<kafka::FetchResponse>(fetch, 11);
+    for (int i = 0; i < 2; ++i) EXPECT_TRUE(ProduceAt(leader, "orders").ok());
+    const auto answer = TestClient(gateway).Call<kafka::FetchResponse>(fetch, 11);
+    offset += 2;
+    return answer->response.topics.at(0).partitions.at(0).high_watermark == offset;
+  }));
+}
+
 TEST_F(KafkaGatewayTest, FencesAConsumerThatHasReadAnEarlierTopicOfTheName) {
   CreateTopic("orders");
   const int64_t created_ms =

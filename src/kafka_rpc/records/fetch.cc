@@ -203,7 +203,7 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
         parts_.push_back({.slot = slot, .target = TargetOf(*slot), .asked = slot->asked});
         const FetchPart& part = parts_.back();
         if (IsElsewhere(part)) {
-          // The call sends a request to the leader. FinishEmpty uses the result.
+          // The call sends a request to the leader. FinishPart uses the result.
           part.target.partition->Find(broker::LogPlace::End()).IgnoreError();
         }
         if (IsBeyondLog(part)) unconfirmed.push_back(*slot->part);

@@ -352,10 +352,6 @@ absl::StatusOr<TopicVerdicts> Transfer::RunFor(const Bundle& bundle,
   return verdicts;
 }
 
-bool LacksRecordNames(const Bundle& bundle, const TopicToCopy& topic) {
-  return topic.uses_record_names && bundle.OfRecordNames().empty();
-}
-
 TopicToCopy TopicToCopyOf(const std::string& name,
                           const std::map<std::string, std::string>& configs) {
   return {name, std::ranges::any_of(configs, [](const auto& config) {

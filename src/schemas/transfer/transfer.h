@@ -53,11 +53,9 @@ struct TopicToCopy {
 TopicToCopy TopicToCopyOf(const std::string& name,
                           const std::map<std::string, std::string>& configs);
 
-// A registry lists only the subjects that its user may read.
-bool LacksRecordNames(const Bundle& bundle, const TopicToCopy& topic);
-inline constexpr std::string_view kNoRecordNames =
-    "it uses RecordNameStrategy, but no such subject was found; the user that copies it needs "
-    "`describe` on the names of its records";
+// For a topic with record names whose schemas are read by a user who may not see all subjects.
+inline constexpr std::string_view kHiddenRecordNames =
+    "it uses RecordNameStrategy, and only the subjects that this user may describe are copied";
 
 enum class SubjectScope : uint8_t { kOfTopics, kAll };
 struct TopicVerdicts {
