@@ -8,6 +8,7 @@
 
 #include "api/status_codec.h"
 #include "base/error_info.h"
+#include "base/strings.h"
 #include "cairn/v1/admin.grpc.pb.h"
 #include "client/client_impl.h"
 
@@ -74,7 +75,7 @@ bool Brokers::IsUsable(size_t index) {
 
 Broker Brokers::Use(size_t index) {
   Node& node = nodes_[index];
-  if (node.channel == nullptr) node.channel = factory_(node.address, StreamWindow::kGrowing);
+  if (node.channel == nullptr) node.channel = factory_(node.address, {.is_patient = is_patient_});
   return {.address = node.address, .channel = node.channel};
 }
 
@@ -169,6 +170,7 @@ void Brokers::NoteFailure(const std::string& address, const std::string& topic, 
     if (away) {
       const auto shun = std::min(kLastShun, kFirstShun * (1 << std::min(node.failures++, 6)));
       node.shunned_until = node.failed_at + shun;
+      BecomePatientIfNoneConnects(status);
     } else {
       node.shunned_until = node.failed_at + kUnwillingShun;
     }
@@ -183,6 +185,20 @@ void Brokers::NoteFailure(const std::string& address, const std::string& topic, 
     }
   }
   if (partition >= 0) RefreshIfOlder(topic, kMinAge);
+}
+
+// gRPC gives every attempt the same time, and names a timeout only in its message.
+void Brokers::BecomePatientIfNoneConnects(const absl::Status& status) {
+  const bool has_timed_out =
+      base::StdView(status.message()).find("timed out") != std::string_view::npos;
+  const auto has_only_failed = [](const Node& node) { return !node.worked && node.failures > 0; };
+  if (is_patient_ || !has_timed_out || !std::ranges::all_of(nodes_, has_only_failed)) return;
+
+  is_patient_ = true;
+  for (Node& node : nodes_) {
+    node.channel = factory_(node.address, {.is_patient = true});
+    node.connections.clear();
+  }
 }
 
 void Brokers::Worked(const std::string& address) {
@@ -242,8 +258,9 @@ StreamPlace Brokers::PlaceForStream(const Broker& broker, StreamWindow window) {
     if (connection.claim.use_count() <= kMaxStreamsPerConnection) return connection;
   }
   const bool is_main = connections.empty() && window == StreamWindow::kGrowing;
-  connections.push_back({.channel = is_main ? broker.channel : factory_(broker.address, window),
-                         .claim = std::make_shared<char>()});
+  connections.push_back(
+      {.channel = is_main ? broker.channel : factory_(broker.address, {window, is_patient_}),
+       .claim = std::make_shared<char>()});
   return connections.back();
 }
 

@@ -129,6 +129,7 @@ class Brokers {
 
   void NoteFailure(const std::string& address, const std::string& topic, int32_t partition,
                    const absl::Status& status, bool away);
+  void BecomePatientIfNoneConnects(const absl::Status& status) CAIRN_REQUIRES(mutex_);
   size_t IndexOf(const std::string& address) CAIRN_REQUIRES(mutex_);
   bool IsShunned(size_t index) const CAIRN_REQUIRES(mutex_);
   bool HasSlowName(size_t index) CAIRN_REQUIRES(mutex_);
@@ -152,6 +153,7 @@ class Brokers {
   size_t next_replica_ CAIRN_GUARDED_BY(mutex_);
   std::map<std::string, Topic> topics_ CAIRN_GUARDED_BY(mutex_);
   std::set<grpc::ClientContext*> asking_ CAIRN_GUARDED_BY(mutex_);
+  bool is_patient_ CAIRN_GUARDED_BY(mutex_) = false;  // see ChannelKind
   bool stopped_ CAIRN_GUARDED_BY(mutex_) = false;
 };
 

@@ -40,7 +40,7 @@ class BrokersTest : public testing::Test {
   std::shared_ptr<Brokers> MakeBrokers(const std::string& slow) {
     return std::make_shared<Brokers>(
         std::vector<std::string>{"a:1", "b:1"},
-        [](const std::string&, StreamWindow) { return nullptr; },
+        [](const std::string&, ChannelKind) { return nullptr; },
         [slow, answer = slow_result_](const std::string& host) -> env::Resolver::Addresses {
           if (host == slow) return answer.get();
           return std::vector<std::string>{"127.0.0.1"};
@@ -51,6 +51,20 @@ class BrokersTest : public testing::Test {
   const std::shared_future<env::Resolver::Addresses> slow_result_ = slow_answer_.get_future();
   std::shared_ptr<Brokers> brokers_ = MakeBrokers("");
 };
+
+TEST_F(BrokersTest, ConnectionsGetMoreTimeOnceAllSeedsHaveTimedOut) {
+  bool is_patient = false;
+  Brokers brokers({"127.0.0.1:1", "127.0.0.1:2"}, [&](const std::string&, ChannelKind kind) {
+    is_patient = kind.is_patient;
+    return nullptr;
+  });
+  const absl::Status slow = absl::UnavailableError("connection attempt timed out");
+  brokers.Failed(brokers.Any().address, "", -1, slow);
+  const Broker second = brokers.Any();
+  EXPECT_FALSE(is_patient);
+  brokers.Failed(second.address, "", -1, slow);
+  EXPECT_TRUE(is_patient);
+}
 
 TEST_F(BrokersTest, ASeedWithASlowNameIsTheLastChoice) {
   brokers_ = MakeBrokers("a");

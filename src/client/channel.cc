@@ -28,6 +28,7 @@ constexpr int kMinReconnectMs = 50;  // a broker that restarts is away for about
 // Of TCP, TLS and the first frames: a few round trips over a long way, or to a busy broker. A
 // machine that is gone costs this long, too.
 constexpr int kConnectTimeoutMs = 1'000;
+constexpr int kPatientConnectTimeoutMs = 5'000;  // three round trips over a satellite link
 constexpr int kMaxReconnectMs = 2'000;
 // A broker whose machine is gone, or whose process is stopped, is left after this long: it closes
 // no connection. Not more often than the broker's limit (rpc/limits.h).
@@ -218,18 +219,19 @@ absl::StatusOr<ChannelFactory> MakeChannelFactory(const ClientOptions& options) 
   arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);
   arguments.SetMaxSendMessageSize(kMaxMessageBytes);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kMinReconnectMs);
-  // In spite of its name: how long an attempt may take, at least. After one that was refused it is
-  // the initial back-off that counts.
-  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kConnectTimeoutMs);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kMaxReconnectMs);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveTimeoutMs);
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);  // as many as it takes
   // Two clients of one program do not share a connection: closing one leaves the other alone.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  return [credentials, arguments, authorization](const std::string& address, StreamWindow window) {
+  return [credentials, arguments, authorization](const std::string& address, ChannelKind kind) {
     grpc::ChannelArguments own = arguments;
-    if (window == StreamWindow::kSmall) {
+    // In spite of its name: how long an attempt may take, at least. After one that was refused it
+    // is the initial back-off that counts.
+    own.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS,
+               kind.is_patient ? kPatientConnectTimeoutMs : kConnectTimeoutMs);
+    if (kind.window == StreamWindow::kSmall) {
       own.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
       own.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kSmallWindowBytes);
     }

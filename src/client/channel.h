@@ -29,9 +29,15 @@ enum class StreamWindow : uint8_t {
   kSmall,
 };
 
+struct ChannelKind {
+  StreamWindow window = StreamWindow::kGrowing;
+  // It allows a slow link time to connect, and so takes longer to pass over a machine that is gone.
+  bool is_patient = false;
+};
+
 // A channel to one address. Does not connect yet. Thread-safe.
 using ChannelFactory =
-    std::function<std::shared_ptr<grpc::Channel>(const std::string& address, StreamWindow window)>;
+    std::function<std::shared_ptr<grpc::Channel>(const std::string& address, ChannelKind kind)>;
 
 // Reads the TLS files, once. Errors: as Client::Create.
 absl::StatusOr<ChannelFactory> MakeChannelFactory(const ClientOptions& options);

@@ -186,6 +186,20 @@ TEST_F(ReadersTest, AClientHasMoreStreamsThanOneConnectionAllows) {
   Fill("shared", "second", 1);
 }
 
+TEST_F(ReadersTest, AHeaderNameThatIsNotUtf8StopsNoGrpcReader) {
+  ASSERT_TRUE(CreateTopic("latin").ok());
+  const auto producer = Producer::Create(client_, {.topic = "latin"}).value();
+  const std::vector<Header> headers = {{.name = "caf\xe9", .value = "1"}};
+  ASSERT_TRUE(producer->Produce({.value = "x", .headers = headers}).ok());
+  ASSERT_EQ(producer->Flush(), absl::OkStatus());
+
+  logapi::v1::ConsumeRequest request;
+  request.set_topic("latin");
+  const auto read = Consume(request);
+  ASSERT_TRUE(read.ok()) << read.status();
+  EXPECT_EQ(read->record().headers(0).name(), "caf?");
+}
+
 TEST_F(ReadersTest, AProgramMayKeepTheOffsetsOfItsGroup) {
   ASSERT_TRUE(CreateTopic("orders").ok());
   Fill("orders", "x", 10);

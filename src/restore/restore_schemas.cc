@@ -89,10 +89,14 @@ class SchemaRestore {
     }
     if (state_ == State::kToMerge || (state_ != State::kCopied && !open.empty()))
       CAIRN_RETURN_IF_ERROR(BringFromTopic(kind, open));
+    // These are newer than the copy of _schemas.
+    const bool replace_copy =
+        state_ == State::kCopied && work_.cluster != choice_.into && !choice_.until_ms;
     for (const SavedSchemas& one : saved) {
       if (!one.bundle.ok()) Refuse(one.topic_ids, one.bundle.status());
       if (one.bundle.ok())
-        CAIRN_RETURN_IF_ERROR(Bring(**one.bundle, one.topic_ids, schemas::SubjectScope::kOfTopics));
+        CAIRN_RETURN_IF_ERROR(Bring(**one.bundle, one.topic_ids, schemas::SubjectScope::kOfTopics,
+                                    replace_copy ? Age::kChosen : Age::kLatest));
     }
     if (!choice_.until_ms) return absl::OkStatus();
 

@@ -13,6 +13,7 @@
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "rpc/groups/group_codec.h"
 #include "rpc/message_codec.h"
 
 namespace cairn::rpc {
@@ -209,7 +210,7 @@ absl::Status ResponseBuilder::BuildRecords(const log::Entry& entry, std::deque<M
     bytes += to->key().size();
     for (const log::HeaderView& header : record_.headers) {
       logapi::v1::Header* copy = to->add_headers();
-      copy->set_name(header.name.data(), header.name.size());
+      copy->set_name(AsText(header.name));  // other bytes would make the response unreadable
       if (header.value.has_value()) copy->set_value(header.value->data(), header.value->size());
       bytes += header.name.size() + copy->value().size();
     }

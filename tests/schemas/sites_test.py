@@ -247,6 +247,19 @@ class SitesTest(LabCase):
         self.assertEqual(standby.ends("orders"), [end])
         mirror.stop()
 
+    def test_a_later_backup_of_one_topic_decides_its_active_versions(self):
+        lost, backup = self.site("hourly"), str(self.lab.directory / "nightly-and-hourly")
+        evolve(lost, "bad")
+        lost.run("backup", backup)
+        for query in ("", "?permanent=true"):
+            succeed(lost.ports[0], "DELETE", "/subjects/orders-value/versions/2" + query)
+        good = evolve(lost, "good")
+        lost.run("backup", backup, "orders")
+
+        restored = Cairn(self.lab, "current")
+        restored.run("restore", "--from", backup)
+        self.assertEqual(succeed(restored.ports[0], "GET", "/subjects/orders-value/versions/latest")["id"], good)
+
     def test_a_restore_finds_a_deleted_schema_in_a_replaced_copy_of_the_registry(self):
         site, backup = self.site("compacting"), self.lab.directory / "replaced"
         eager = ("delete.retention.ms=1", "segment.ms=100", "min.cleanable.dirty.ratio=0", "max.compaction.lag.ms=100")
