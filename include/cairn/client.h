@@ -30,7 +30,8 @@ struct ClientOptions {
   std::string address = "127.0.0.1:8400";
   TlsFiles tls = {};
   // How long one administrative call may take, and how long a producer or consumer waits for a
-  // broker when it is created: also for one that is still starting.
+  // broker when it is created: also for one that is still starting. Until a call has succeeded,
+  // a TLS handshake that breaks off is an error at once, because the settings may be wrong.
   int64_t timeout_ms = 30'000;
   // Logs in with a name and a password, where brokers take them. Without TLS both cross the network
   // in clear text. Beside a certificate the user counts.

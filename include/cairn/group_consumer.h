@@ -50,7 +50,8 @@ struct GroupConsumerOptions {
   // back, if it is away for less than session_ms. No two members may have the same.
   std::string instance = {};
   std::string client_id = {};  // for people who look at the group
-  // How long others wait for a member of which nothing is heard, 6,000 to 1,800,000.
+  // How long others wait for a member whose node has failed, 6,000 to 1,800,000. A member that is
+  // frozen or unreachable keeps its partitions for about 40 seconds.
   int64_t session_ms = 10'000;
   // How long they wait for its next call of Next when partitions are to be shared anew.
   int64_t rebalance_ms = 60'000;

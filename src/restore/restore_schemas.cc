@@ -238,7 +238,8 @@ class SchemaRestore {
     if (state_ == State::kToMerge && work_.cluster != choice_.into) {
       schemas::Bundle chosen = choice_.until_ms ? BundleOf(registry.chosen) : current;
       chosen.last_id = current.last_id;
-      CAIRN_RETURN_IF_ERROR(Bring(chosen, ids, schemas::SubjectScope::kOfTopics, Age::kChosen));
+      CAIRN_ASSIGN_OR_RETURN(const std::set<std::string> growing, WithRecordsToRestore(ids));
+      CAIRN_RETURN_IF_ERROR(Bring(chosen, growing, schemas::SubjectScope::kOfTopics, Age::kChosen));
     }
     if (deleted_ms == INT64_MAX) return absl::OkStatus();
     if (!registry.undeleted_keys.empty()) {
@@ -256,6 +257,27 @@ class SchemaRestore {
       CAIRN_RETURN_IF_ERROR(BringUndeleted(earlier.undeleted, current.last_id, ids));
     }
     return absl::OkStatus();
+  }
+
+  // The other topics are complete, and may be in use with subjects that have changed since.
+  absl::StatusOr<std::set<std::string>> WithRecordsToRestore(const std::set<std::string>& ids) {
+    std::set<std::string> growing;
+    for (const size_t i : IndexesOf(ids)) {
+      const TopicWork& topic = work_.topics[i];
+      const absl::StatusOr<TopicInfo> here = target_.DescribeTopic(topic.name);
+      if (!absl::IsNotFound(here.status())) CAIRN_RETURN_IF_ERROR(here.status());
+
+      bool is_behind = !here.ok();
+      for (const PartitionWork* partition : work_.PartitionsOf(i)) {
+        const backup::RestoreTarget& place = partition->target;
+        if (is_behind || place.partition >= here->partition_count) break;
+        CAIRN_ASSIGN_OR_RETURN(const auto range,
+                               target_.OpenPartition(place.topic, place.partition)->Describe());
+        is_behind = range.high_watermark < partition->chain.end_offset;
+      }
+      if (is_behind) growing.insert(topic.archived.id.ToString());
+    }
+    return growing;
   }
 
   absl::Status BringUndeleted(const schemas::SchemaTable& table, int32_t last_id,

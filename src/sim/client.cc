@@ -220,7 +220,9 @@ bool Client::Fetch(const Access& access, Offset from, Offset& next) {
   const auto result = access.partition->ReadNow(from, kFetchBytes, broker::ReadSource::kDisk);
   workload_.CountRead();
   if (!result.ok()) {
-    if (absl::IsDataLoss(result.status()) && !machine.rotten()) {
+    // A newer journal leaves a hole in the old copy of a directory, which is repaired like rot.
+    const bool may_be_damaged = machine.rotten() || machine.may_have_gone_back();
+    if (absl::IsDataLoss(result.status()) && !may_be_damaged) {
       world_.Find(base::StrCat(machine.name(), " at ", from.value(), " of group ",
                                access.group.value(), ": ", result.status().ToString()));
     }

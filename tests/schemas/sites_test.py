@@ -215,6 +215,9 @@ class SitesTest(LabCase):
         self.assertEqual(everything(restored), everything(lost))
         restored.run("produce", "orders", "--jsonl", stdin=line_with(later))
 
+        restored.run("restore", "--from", backup, "--at", moment)
+        restored.run("produce", "orders", "--jsonl", stdin=line_with(later))
+
     def test_a_restore_to_a_time_brings_back_a_subject_that_was_deleted_since(self):
         site = self.site("careless")
         backups = {str(self.lab.directory / "of-all"): (), str(self.lab.directory / "of-one"): ("orders",)}

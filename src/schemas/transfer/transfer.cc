@@ -249,8 +249,7 @@ absl::StatusOr<bool> Transfer::IsDeletedThere(const Bundle& bundle,
 
 absl::Status Transfer::FollowDeletions(const Bundle& bundle, const std::string& subject,
                                        Users users, std::vector<std::string>& warnings) {
-  const std::vector<Version> versions = bundle.VersionsOf(subject);
-  const std::vector<int32_t> wanted = ActiveIds(versions);
+  const std::vector<int32_t> wanted = ActiveIds(bundle.VersionsOf(subject));
   std::optional<std::vector<int32_t>>& followed = followed_[subject];
   if (followed == wanted) return absl::OkStatus();
 
@@ -261,15 +260,16 @@ absl::Status Transfer::FollowDeletions(const Bundle& bundle, const std::string& 
     return absl::OkStatus();
   }
 
-  // The source no longer lists a version that it has deleted permanently.
+  // The source no longer lists a version that it has deleted permanently. A shared subject may also
+  // have changed here, so it follows only the changes that this transfer has seen.
   const auto is_of_source = [&](int32_t id) {
     if (users == Users::kOneTopic) return id <= bundle.last_id;
-    return std::ranges::count(versions, id, &Version::id) > 0 ||
-           (followed && std::ranges::count(*followed, id) > 0);
+    return std::ranges::count(*followed, id) > 0 || std::ranges::count(wanted, id) > 0;
   };
   const std::string difference = base::StrCat("the active IDs are ", ListIds(active), " here, but ",
                                               ListIds(wanted), " at the source");
-  if (!std::ranges::all_of(active, is_of_source)) {
+  const bool is_unknown = users == Users::kAnyTopic && !followed;
+  if (is_unknown || !std::ranges::all_of(active, is_of_source)) {
     warnings.push_back(base::StrCat("subject ", subject, ": ", difference));
     return absl::OkStatus();
   }
