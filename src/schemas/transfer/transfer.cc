@@ -260,16 +260,12 @@ absl::Status Transfer::FollowDeletions(const Bundle& bundle, const std::string& 
     return absl::OkStatus();
   }
 
-  // The source no longer lists a version that it has deleted permanently. A shared subject may also
-  // have changed here, so it follows only the changes that this transfer has seen.
-  const auto is_of_source = [&](int32_t id) {
-    if (users == Users::kOneTopic) return id <= bundle.last_id;
-    return std::ranges::count(*followed, id) > 0 || std::ranges::count(wanted, id) > 0;
-  };
   const std::string difference = base::StrCat("the active IDs are ", ListIds(active), " here, but ",
                                               ListIds(wanted), " at the source");
-  const bool is_unknown = users == Users::kAnyTopic && !followed;
-  if (is_unknown || !std::ranges::all_of(active, is_of_source)) {
+  // Applications at the destination may depend on a shared subject, or on their own version.
+  const bool has_own_version =
+      std::ranges::any_of(active, [&](int32_t id) { return id > bundle.last_id; });
+  if (users == Users::kAnyTopic || has_own_version) {
     warnings.push_back(base::StrCat("subject ", subject, ": ", difference));
     return absl::OkStatus();
   }

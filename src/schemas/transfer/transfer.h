@@ -36,7 +36,7 @@ struct TransferOptions {
   // soft-deleted.
   bool keeps_latest = false;
   // The subjects of the topics get the source's active versions. A subject only gets a warning if
-  // it has an active version that the destination may have registered itself.
+  // it is a record name, or has an active version that the destination registered itself.
   bool follows_deletions = false;
   // The source may also be a destination of this registry's schemas, with a reservation for them.
   bool may_be_mutual = false;

@@ -204,27 +204,17 @@ TEST_F(SchemaTransferTest, AReferenceThatGetsAnotherNumberIsNamedAndCanBeFetched
   EXPECT_EQ(new_.Ask("GET", "/subjects/e/versions/latest")["id"], 50);
 }
 
-TEST_F(SchemaTransferTest, ARecordNameFollowsOnlyIfItsVersionsAreKnownToBeTheSources) {
-  const TransferOptions options{.mode = Mode::kMerge, .follows_deletions = true};
-  const auto follow = [this](Transfer& transfer) {
+TEST_F(SchemaTransferTest, ARecordNameThatTheSourceDeletesStaysForOtherTopics) {
+  Transfer transfer = To(new_, {.mode = Mode::kMerge, .follows_deletions = true});
+  const auto follow = [&] {
     return transfer.RunFor(BundleOf(*old_.table_), {{"t", true}}, SubjectScope::kOfTopics).value();
   };
-  const auto replace_latest = [this](const std::string& symbols) {
-    old_.Ask("DELETE", "/subjects/Name");
-    old_.Ask("DELETE", "/subjects/Name?permanent=true");
-    return old_.Add("Name", Enum(symbols));
-  };
-  Transfer running = To(new_, options);
-  old_.Add("Name", Enum("BAD"));
-  follow(running);
-  const int good = replace_latest("A");
-  EXPECT_THAT(follow(running).warnings, IsEmpty());
-  EXPECT_EQ(new_.Ask("GET", "/subjects/Name/versions/latest")["id"], good);
+  const int id = old_.Add("Name", Enum("A"));
+  EXPECT_THAT(follow().warnings, IsEmpty());
 
-  replace_latest("AB");
-  Transfer restarted = To(new_, options);
-  EXPECT_THAT(follow(restarted).warnings, ElementsAre(HasSubstr("subject Name: the active IDs")));
-  EXPECT_EQ(new_.Ask("GET", "/subjects/Name/versions/latest")["id"], good);
+  old_.Ask("DELETE", "/subjects/Name");
+  EXPECT_THAT(follow().warnings, ElementsAre(HasSubstr("subject Name: the active IDs")));
+  EXPECT_EQ(new_.Ask("GET", "/subjects/Name/versions/latest")["id"], id);
 }
 
 TEST_F(SchemaTransferTest, AnImportDoesNotChangeWhatAGuidNames) {
