@@ -75,7 +75,8 @@ struct GroupConsumerOptions {
 // partitions next begins behind what was committed.
 //
 // A topic that is deleted and created again is read from its beginning: what the group has
-// committed belongs to the old one. If Next runs between the two, it fails with NOT_FOUND.
+// committed belongs to the old one. If Next runs between the two, it fails with NOT_FOUND. A
+// consumer that is created later begins at `start`.
 //
 // If the next offset was deleted, the consumer logs that, and continues at the oldest record, or at
 // the time of `start`. With `start_from`, Next fails with OUT_OF_RANGE instead, even if that offset

@@ -61,7 +61,8 @@ struct ProducerOptions {
   // How long a record may wait for others to share its batch. 0 sends at once while fewer than
   // max_in_flight batches are under way; what is produced meanwhile shares the next one.
   int64_t linger_ms = 5;
-  // A batch is sent when it is this large; capped by the topic's limit.
+  // A batch is sent when it is this large; capped by the topic's limit, and by half of a
+  // partition's share of buffer_bytes.
   size_t batch_bytes = 256 << 10;
   // Batches sent and not acknowledged, per partition: 1 … 256.
   int max_in_flight = 16;

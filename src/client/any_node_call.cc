@@ -83,6 +83,8 @@ absl::Status CallAnyNode(const Client::Impl& client, const BrokerCall& call,
       broker.channel->WaitForConnected(std::min(deadline, Clock::now() + kLookFor));
       continue;
     }
+    // This says more than a timeout of the last attempt, unless that may have had an effect.
+    if (repeatable == Repeatable::kYes) unreached = status;
     away.clear();
     const auto pause = BackOff(attempt);
     if (Clock::now() + pause >= deadline) return status;

@@ -1,5 +1,6 @@
 #include "cairn/producer.h"
 
+#include <algorithm>
 #include <chrono>
 #include <thread>
 #include <utility>
@@ -277,10 +278,14 @@ absl::StatusOr<std::unique_ptr<Producer>> Producer::Create(std::shared_ptr<Clien
   const auto limits = client->impl().brokers().LimitsOf(options.topic);
   const size_t max_batch_bytes = limits->batch_bytes;
   const size_t max_record_bytes = limits->record_bytes;
-  const size_t batch_bytes = std::min(options.batch_bytes, max_batch_bytes);
   // One record always fits, whatever the topic allows.
   options.buffer_bytes =
       std::max(options.buffer_bytes, log::MaxEncodedRecordSize(max_record_bytes, 0) * 2);
+  // An open batch reserves its full size, and those of all partitions must leave room for the sent.
+  const size_t open_batches =
+      is_one && !options.partitioner ? 1 : static_cast<size_t>(topic.partition_count);
+  const size_t share_bytes = std::max(options.buffer_bytes / (2 * open_batches), kMinBatchBytes);
+  const size_t batch_bytes = std::min({options.batch_bytes, max_batch_bytes, share_bytes});
 
   auto context = std::make_unique<SenderContext>(std::move(client), std::move(options),
                                                  topic.partition_count, limits);

@@ -322,6 +322,14 @@ TEST(ProducerTest, CloseStoresEachRecordThatAnotherThreadWasToldIsAccepted) {
   EXPECT_EQ(StoredNumbers(broker).size(), accepted);
 }
 
+TEST(ProducerTest, TheOpenBatchesOfManyPartitionsDoNotFillTheBuffer) {
+  const ScriptedBroker broker(StoreAll, 300);
+  TestRun run(broker, {.linger_ms = 3'600'000, .when_full = WhenFull::kFail});
+  for (int i = 0; i < 3'000; ++i) {
+    ASSERT_EQ(run.producer().Produce({.key = std::to_string(i), .value = "0"}), absl::OkStatus());
+  }
+}
+
 TEST(ProducerTest, NamesAnUnknownTopicAndAWrongOption) {
   const ScriptedBroker broker(StoreAll);
   const auto client = Client::Create({.address = broker.address()});

@@ -1,6 +1,7 @@
 #include "apps/mirror/mirror_schemas.h"
 
 #include <algorithm>
+#include <chrono>
 
 #include "apps/schema/topic_review.h"
 #include "base/status_macros.h"
@@ -13,6 +14,8 @@ namespace {
 
 // Of a copy that has failed. The destination audits each denied attempt.
 constexpr int64_t kSchemaRetryMs = 60'000;
+// How long records wait for their schemas. A mirror that waits loses records in a disaster.
+constexpr int64_t kCatchUpMs = 2'000;
 constexpr std::string_view kWithoutSchemasAdvice = "; --without-schemas copies the records anyway";
 constexpr std::string_view kMergedWarning =
     "_schemas: is merged into this cluster's own registry, so changed levels are not copied, nor "
@@ -184,24 +187,43 @@ void MirrorSchemas::Admit(mirror::FollowedTopics& followed,
 
 std::set<std::string> MirrorSchemas::CatchUp() {
   if (!catches_up_) return {};
-  const uint64_t earlier = catch_ups_;
+  const base::MutexLock lock(waiting_mutex_);
+  ++requested_;
+  const uint64_t ticket = requested_;
+  catch_up_thread_.Post([this] { ServeCatchUps(); });
+
+  const int64_t deadline_ms = context_.NowMs() + kCatchUpMs;
+  while (served_ < ticket && context_.NowMs() < deadline_ms) {
+    caught_up_.WaitFor(waiting_mutex_, std::chrono::milliseconds(deadline_ms - context_.NowMs()));
+  }
+  if (served_ < ticket) catches_up_ = false;
+  return conflicting_;
+}
+
+// One check serves all calls that came before it.
+void MirrorSchemas::ServeCatchUps() {
   const base::MutexLock lock(mutex_);
-  // Another thread may have done it while this one waited.
-  if (catches_up_ && catch_ups_ == earlier) {
-    ++catch_ups_;
-    if (source_.has_topic() && source_.MayHaveChanged()) {
-      // The next Admit reports a failure.
-      const auto local = context_.target.ListTopics();
-      catches_up_ = local.ok() && Round(admitted_, *local).ok();
-    }
+  uint64_t ticket = 0;
+  {
+    const base::MutexLock waiting(waiting_mutex_);
+    if (served_ == requested_) return;
+    ticket = requested_;
   }
 
-  std::set<std::string> conflicting;
-  if (!settled_) return conflicting;
-  for (const auto& [name, why] : settled_->verdicts.topics) {
-    if (absl::IsAlreadyExists(why)) conflicting.insert(name);
+  if (catches_up_ && source_.has_topic() && source_.MayHaveChanged()) {
+    // The next Admit reports a failure.
+    const auto local = context_.target.ListTopics();
+    catches_up_ = local.ok() && Round(admitted_, *local).ok();
   }
-  return conflicting;
+
+  const base::MutexLock waiting(waiting_mutex_);
+  served_ = ticket;
+  caught_up_.NotifyAll();
+  conflicting_.clear();
+  if (!settled_) return;
+  for (const auto& [name, why] : settled_->verdicts.topics) {
+    if (absl::IsAlreadyExists(why)) conflicting_.insert(name);
+  }
 }
 
 absl::StatusOr<MirrorSchemas::Findings> MirrorSchemas::CheckTopics(const Topics& topics) {
@@ -248,7 +270,13 @@ absl::StatusOr<MirrorSchemas::Findings> MirrorSchemas::Check(
   }
   if (read_only.empty()) return Findings();
   CAIRN_ASSIGN_OR_RETURN(Findings found, CheckTopics(read_only));
-  if (!source_.has_topic() || !options_.selection.Matches(broker::kSchemasTopic)) return found;
+  if (!source_.has_topic()) return found;
+  if (!options_.selection.Matches(broker::kSchemasTopic)) {
+    const std::string problem = source_.Problem();
+    if (!problem.empty())
+      found.warnings.push_back("a schema may be missing, because at the source " + problem);
+    return found;
+  }
   const schemas::Review review = source_.Review();
   for (const std::string& line : review.warnings) found.warnings.push_back("_schemas: " + line);
   if (!review.problem.empty() &&

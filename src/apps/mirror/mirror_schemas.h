@@ -13,6 +13,7 @@
 #include "apps/mirror/source_schemas.h"
 #include "apps/output/command_result.h"
 #include "apps/schema/registry_client.h"
+#include "env/task_thread.h"
 #include "mirror/omissions.h"
 #include "mirror/topic_follower.h"
 
@@ -37,8 +38,8 @@ class MirrorSchemas {
   // while a registry is unavailable. Schemas that cannot be copied are a warning.
   void Admit(mirror::FollowedTopics& followed, const std::vector<broker::TopicInfo>& local);
   // Also for FollowOptions. It copies new schemas ahead of the records that use them. After a
-  // failure, the records no longer wait, until Admit has succeeded again. Returns the topics with a
-  // conflicting ID.
+  // failure or two seconds, the records no longer wait, until Admit has succeeded again. Returns
+  // the topics with a conflicting ID.
   std::set<std::string> CatchUp();
   // One more round for the admitted topics, whose records may be newer than the last one. Adds the
   // schemas that are missing although this user may import them. Errors: MIRROR_STOPPED for a
@@ -63,6 +64,7 @@ class MirrorSchemas {
                                                const std::vector<broker::TopicInfo>& local)
       CAIRN_REQUIRES(mutex_);
   absl::StatusOr<Findings> CheckTopics(const Topics& topics) CAIRN_REQUIRES(mutex_);
+  void ServeCatchUps();
   bool Merges(const std::vector<broker::TopicInfo>& local) const {
     return !options_.adopts && MergesSchemas(options_.selection, local);
   }
@@ -71,7 +73,11 @@ class MirrorSchemas {
   const Options options_;
   mirror::Notes notes_{context_};
   std::atomic<bool> catches_up_ = false;
-  std::atomic<uint64_t> catch_ups_ = 0;  // that have begun
+  base::Mutex waiting_mutex_;  // never held during a request
+  base::CondVar caught_up_;
+  uint64_t requested_ CAIRN_GUARDED_BY(waiting_mutex_) = 0;  // the calls of CatchUp
+  uint64_t served_ CAIRN_GUARDED_BY(waiting_mutex_) = 0;
+  std::set<std::string> conflicting_ CAIRN_GUARDED_BY(waiting_mutex_);
   base::Mutex mutex_;
   RegistryClient registry_;  // used only by the transfers
   SourceSchemas source_ CAIRN_GUARDED_BY(mutex_);
@@ -86,6 +92,7 @@ class MirrorSchemas {
   };
   std::optional<Settled> settled_ CAIRN_GUARDED_BY(mutex_);
   Topics admitted_ CAIRN_GUARDED_BY(mutex_);
+  env::TaskThread catch_up_thread_{"mirror-schemas"};  // last, because it uses the above
 };
 
 }  // namespace cairn::apps

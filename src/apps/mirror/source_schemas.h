@@ -33,6 +33,7 @@ class SourceSchemas {
   // These require has_topic().
   // Whether the topic may have grown since the last Read. It takes one request.
   bool MayHaveChanged();
+  std::string Problem() const { return table_->Problem(); }
   schemas::Review Review();
 
  private:

@@ -246,6 +246,12 @@ class ConnectCall final : public ServerCall {
     if (auto* produce = google::protobuf::DynamicCastToGenerated<ProduceRequest>(message.get())) {
       CAIRN_RETURN_IF_ERROR(MarkNullValues(body, *produce));
     }
+    using logapi::v1::ConsumeRequest;
+    if (auto* consume = google::protobuf::DynamicCastToGenerated<ConsumeRequest>(message.get())) {
+      // The conversion to JSON takes over 2 kB for each record, which no pool accounts for.
+      constexpr uint32_t kMaxJsonRecords = 10'000;
+      consume->set_max_records(std::min(consume->max_records(), kMaxJsonRecords));
+    }
     return api::StableBytes(*message);
   }
 

@@ -110,6 +110,15 @@ TEST_F(SecureConnectTest, ACertificateSaysWhoCalls) {
   EXPECT_THAT(refused, HasSubstr("alice not permitted to produce"));
 }
 
+TEST_F(ConnectTest, AJsonResponseHasALimitedNumberOfRecords) {
+  logapi::v1::ProduceRequest request;
+  for (int i = 0; i < 10'001; ++i) request.add_records()->set_value("x");
+  ASSERT_TRUE(Produce(request).ok());
+  const std::string answer = Ask(Post("Consume", "application/json", R"({"maxRecords":20000})"));
+  EXPECT_TRUE(answer.find(R"("offset":"9999")") != std::string::npos);
+  EXPECT_TRUE(answer.find(R"("offset":"10000")") == std::string::npos);
+}
+
 TEST_F(ConnectTest, ANullInAListIsRejected) {
   for (const char* body : {R"({"records":[null]})", R"({"records":[{}, null, {}]})",
                            R"({"record":{"headers":[ null ]}})"}) {

@@ -61,7 +61,8 @@ absl::Status FetchSubject(const RegistryGet& get, const std::string& subject, Bu
 }
 
 // Apicurio silently cuts the list, and a registry without pages returns all of it again.
-absl::StatusOr<std::set<std::string>> ListSubjects(const RegistryGet& get) {
+absl::StatusOr<std::set<std::string>> ListSubjects(const RegistryGet& get, Bundle& bundle) {
+  constexpr size_t kApicurioLimit = 1'000;
   std::set<std::string> subjects;
   for (std::string target = "/subjects?deleted=true"; subjects.size() <= kMaxVersions;) {
     const size_t before = subjects.size();
@@ -70,7 +71,13 @@ absl::StatusOr<std::set<std::string>> ListSubjects(const RegistryGet& get) {
       if (!subject.is_string()) return absl::UnavailableError("/subjects is not a list of names");
       subjects.insert(TextOf(subject));
     }
-    if (subjects.size() == before) return subjects;
+    if (subjects.size() == before) {
+      if (page.size() == kApicurioLimit) {
+        bundle.left_out["further subjects"] =
+            "the registry lists exactly 1,000 and has no pages; in Apicurio, raise max-subjects";
+      }
+      return subjects;
+    }
     target = base::StrCat("/subjects?deleted=true&offset=", subjects.size());
   }
   return absl::FailedPreconditionError(
@@ -112,7 +119,7 @@ absl::Status FetchUnlisted(const RegistryGet& get, Bundle& bundle) {
 
 absl::StatusOr<Bundle> FetchRegistry(const RegistryGet& get) {
   Bundle bundle;
-  CAIRN_ASSIGN_OR_RETURN(const std::set<std::string> subjects, ListSubjects(get));
+  CAIRN_ASSIGN_OR_RETURN(const std::set<std::string> subjects, ListSubjects(get, bundle));
   for (const std::string& subject : subjects) {
     CAIRN_RETURN_IF_ERROR(FetchSubject(get, subject, bundle));
   }
