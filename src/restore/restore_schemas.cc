@@ -211,7 +211,7 @@ class SchemaRestore {
     if (topic == nullptr && kind == StoreKind::kBackup) Warn(ids, "the backup does not have them");
     if (topic == nullptr) return absl::OkStatus();
 
-    const absl::Status status =
+    absl::Status status =
         BringFromChain(archive::ChainFolder(work_.cluster, topic->folder(), PartitionId(0)), ids);
     if (!absl::IsDataLoss(status)) return status;
     Refuse(ids, status);

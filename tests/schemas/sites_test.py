@@ -137,7 +137,9 @@ class SitesTest(LabCase):
         west.shop.run(*restore, "shop-a")
         self.assertEqual(west.shop.run("consume", "shop-a", "--decode"), '{"n":7}\n')
 
-        east.shop.run("topic", "create", "shop-named", "--config", "confluent.value.subject.name.strategy=RecordNameStrategy")
+        east.shop.run(
+            "topic", "create", "shop-named", "--config", "confluent.value.subject.name.strategy=RecordNameStrategy"
+        )
         said = east.shop.attempt("backup", str(self.lab.directory / "named"), "shop-named").stderr
         self.assertIn("only the subjects that this user may describe", said)
 

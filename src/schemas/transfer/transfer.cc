@@ -291,7 +291,7 @@ absl::Status Transfer::FollowTopic(const Bundle& bundle, const TopicToCopy& topi
     const bool is_record_name = topic.uses_record_names && TopicOfSubject(subject) == subject;
     if (!is_own && !is_record_name) continue;  // only some of its versions are copied
 
-    const absl::Status followed =
+    absl::Status followed =
         FollowDeletions(bundle, subject, is_own ? Users::kOneTopic : Users::kAnyTopic, warnings);
     if (followed.ok()) continue;
     if (!absl::IsFailedPrecondition(followed)) return followed;
