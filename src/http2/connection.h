@@ -206,6 +206,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   uint64_t uploaded_bytes_ = 0;
   base::TransferProgress upload_;
   int upload_idle_checks_ = 0;
+  int isolated_checks_ = 0;               // in a row
   std::optional<int64_t> unanswered_ns_;  // since our ping, if nothing was read after it
   bool greeted_ = false;                  // the client has sent a frame: its settings
 };

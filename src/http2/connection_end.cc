@@ -81,9 +81,9 @@ void Connection::Poll(int64_t now) {
     awaits_late_calls_ = true;
     Retire(CloseReason::kIdle, "the connection has had no call for 15 minutes");
   }
-  // A load balancer keeps open connections. A young one stays, because there may be no better node.
-  constexpr int64_t kMinIsolatedAgeNs = 5'000'000'000;
-  if (!drain_reason_ && now - started_ns_ > kMinIsolatedAgeNs && context_.is_isolated()) {
+  // A load balancer keeps open connections.
+  isolated_checks_ = context_.is_isolated() ? isolated_checks_ + 1 : 0;
+  if (isolated_checks_ * kLookNs >= kIsolatedNs && !drain_reason_) {
     awaits_late_calls_ = true;
     Retire(CloseReason::kIsolated, "this node is cut off from the cluster");
   }

@@ -148,13 +148,18 @@ TEST_F(ConnectionEndTest, AnIdleConnectionEndsGracefully) {
   EXPECT_THAT(closed_, ElementsAre("idle"));
 }
 
-TEST_F(ConnectionEndTest, AnIsolatedNodeSendsItsClientsElsewhere) {
+TEST_F(ConnectionEndTest, ANodeSendsItsClientsElsewhereOnlyIfItStaysIsolated) {
   const auto client = Connect();
-  Run(10 * kSecond);
+  for (int restarts = 0; restarts < 5; ++restarts) {
+    application_.is_isolated = [] { return true; };
+    Run(kIsolatedNs - 2 * kSecond);
+    application_.is_isolated = [] { return false; };
+    Run(2 * kSecond);
+  }
   EXPECT_FALSE(client->received_goaway());
 
   application_.is_isolated = [] { return true; };
-  Run(5 * kSecond);
+  Run(kIsolatedNs + 2 * kSecond);
   EXPECT_FALSE(client->is_open());
   EXPECT_EQ(client->goaway_reason(), "isolated");
 }

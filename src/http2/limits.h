@@ -58,6 +58,9 @@ inline constexpr int64_t kLiveClientTimeoutNs = 30'000'000'000;
 inline constexpr int64_t kUnresponsiveNs = 2'000'000'000;
 // A connection without any call gives its descriptor back after this.
 inline constexpr int64_t kMaxIdleNs = 15LL * 60 * 1'000'000'000;
+// A connection is closed when its node has been cut off for this long. Two restarts in a row look
+// the same for a moment, and a client that returns may have found no better node.
+inline constexpr int64_t kIsolatedNs = 5'000'000'000;
 // The client's settings must come within this.
 inline constexpr int64_t kGreetingNs = 10'000'000'000;
 // For the last words to a client that is cut off, as security::kTlsGoodbyeNs.

@@ -31,6 +31,11 @@ def command_of(client, scratch):
     }[client]
 
 
+def check_connections(node):
+    reasons = re.findall(r".*closing an HTTP/2 connection.*", node.output())
+    assert node.metric("cairn_grpc_connections_closed_total") == 0, f"{node.name} has closed a connection: {reasons}"
+
+
 class Load:
     """Each client on one connection to one node, until `finish`. Its node leads only one of the partitions."""
 
@@ -69,7 +74,7 @@ class Load:
             assert process.popen.wait(SLOW_LIMIT_S) == 0, process.exit_report()
         for node in self.cluster.nodes:
             wait_until(lambda node=node: node.metric("cairn_rpc_streams") == 0, f"{node.name} has no stream")
-            assert node.metric("cairn_grpc_connections_closed_total") == 0, node.output()
+            check_connections(node)
             wait_until(
                 lambda node=node: 'cairn_memory_pool_used_bytes{pool="http2_requests"} 0\n' in node.get("/metrics"),
                 f"{node.name} has returned its memory",
@@ -111,7 +116,7 @@ def test_leader_changes_and_restarts(cluster, options):
     for number in range(options.faults):
         load.await_successes(options.calls // options.faults)
         node = dice.choice(cluster.nodes)
-        assert node.metric("cairn_grpc_connections_closed_total") == 0, node.output()
+        check_connections(node)
         if number % 3 == 0:
             node.stop(signal.SIGKILL)
         elif number % 3 == 1:
