@@ -17,7 +17,8 @@
 namespace cairn {
 
 // PEM files. With ca_file set the connection uses TLS; with cert_file and key_file the client shows
-// who it is. They are read once, so create a new Client after a certificate is renewed.
+// who it is. The client follows changes of the files: new calls use a renewed certificate, and
+// running streams reconnect when the old one ends.
 struct TlsFiles {
   std::string ca_file = {};
   std::string cert_file = {};

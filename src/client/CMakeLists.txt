@@ -4,8 +4,8 @@
 # One process must not hold both: protobuf registers the API's messages once.
 
 set(sources admin.cc admin_access.cc admin_archive.cc admin_balance.cc admin_cluster.cc admin_gossip.cc admin_reports.cc
-            any_node_call.cc batch_filler.cc brokers.cc channel.cc client.cc consumer.cc delivery_queue.cc error.cc
-            fetch_thread.cc group_admin.cc group_consumer.cc log.cc membership.cc partition_reader.cc partition_sender.cc
+            any_node_call.cc batch_filler.cc brokers.cc channel.cc client.cc consumer.cc credentials.cc delivery_queue.cc
+            error.cc fetch_thread.cc group_admin.cc group_consumer.cc log.cc membership.cc partition_reader.cc partition_sender.cc
             pending_batch.cc produce_stream.cc producer.cc queue_consumer.cc queue_worker.cc
             sender_context.cc slow_names.cc tls_advice.cc tls_probe.cc topic_queries.cc topic_reader.cc topic_scan.cc topic_watcher.cc transactions.cc)
 

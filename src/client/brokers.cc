@@ -29,6 +29,8 @@ constexpr milliseconds kUnwillingShun(200);
 // How old an answer about a topic has to be before a failure makes us ask again.
 constexpr milliseconds kMinAge(50);
 constexpr seconds kAskTimeout(2);
+// A client that begins calls looks at its TLS files this often.
+constexpr seconds kCredentialsAge(1);
 
 bool IsReason(const std::optional<base::ErrorInfo>& info, std::string_view reason) {
   return info && info->reason == reason;
@@ -37,8 +39,9 @@ bool IsReason(const std::optional<base::ErrorInfo>& info, std::string_view reaso
 }  // namespace
 
 Brokers::Brokers(std::vector<std::string> seeds, ChannelFactory factory,
-                 env::Resolver::LookUp look_up)
+                 std::shared_ptr<Credentials> credentials, env::Resolver::LookUp look_up)
     : factory_(std::move(factory)),
+      credentials_(std::move(credentials)),
       slow_names_(std::move(look_up)),
       next_replica_(std::random_device{}()) {
   for (std::string& seed : seeds) {
@@ -74,6 +77,7 @@ bool Brokers::IsUsable(size_t index) {
 }
 
 Broker Brokers::Use(size_t index) {
+  FollowCredentials(kCredentialsAge);
   Node& node = nodes_[index];
   if (node.channel == nullptr) node.channel = factory_(node.address, {.is_patient = is_patient_});
   return {.address = node.address, .channel = node.channel};
@@ -195,10 +199,28 @@ void Brokers::BecomePatientIfNoneConnects(const absl::Status& status) {
   if (is_patient_ || !has_timed_out || !std::ranges::all_of(nodes_, has_only_failed)) return;
 
   is_patient_ = true;
+  ReplaceChannels();
+}
+
+void Brokers::FollowCredentials(Clock::duration age) {
+  const uint64_t renewals = credentials_->Refresh(age);
+  if (renewals == renewals_) return;
+
+  renewals_ = renewals;
+  ReplaceChannels();
+}
+
+void Brokers::ReplaceChannels() {
   for (Node& node : nodes_) {
-    node.channel = factory_(node.address, {.is_patient = true});
+    node.channel = factory_(node.address, {.is_patient = is_patient_});
     node.connections.clear();
   }
+}
+
+bool Brokers::HasRenewedCredentials() {
+  const base::MutexLock lock(mutex_);
+  FollowCredentials(Clock::duration::zero());
+  return renewals_ > 0;
 }
 
 void Brokers::Worked(const std::string& address) {
@@ -253,13 +275,15 @@ void Brokers::Learn(const std::string& topic, const v1::DescribeTopicResponse& r
 
 StreamPlace Brokers::PlaceForStream(const Broker& broker, StreamWindow window) {
   const base::MutexLock lock(mutex_);
-  std::vector<StreamPlace>& connections = nodes_[IndexOf(broker.address)].connections[window];
+  const size_t index = IndexOf(broker.address);
+  const Broker current = Use(index);  // the channel of `broker` may have been replaced
+  std::vector<StreamPlace>& connections = nodes_[index].connections[window];
   for (const StreamPlace& connection : connections) {
     if (connection.claim.use_count() <= kMaxStreamsPerConnection) return connection;
   }
   const bool is_main = connections.empty() && window == StreamWindow::kGrowing;
   connections.push_back(
-      {.channel = is_main ? broker.channel : factory_(broker.address, {window, is_patient_}),
+      {.channel = is_main ? current.channel : factory_(broker.address, {window, is_patient_}),
        .claim = std::make_shared<char>()});
   return connections.back();
 }

@@ -53,8 +53,9 @@ class Brokers {
  public:
   using Clock = std::chrono::steady_clock;
 
-  // `seeds` are not empty.
+  // `seeds` are not empty. When the factory's `credentials` change, new calls get new channels.
   Brokers(std::vector<std::string> seeds, ChannelFactory factory,
+          std::shared_ptr<Credentials> credentials,
           env::Resolver::LookUp look_up = env::ResolveHost);
   ~Brokers();
 
@@ -84,6 +85,8 @@ class Brokers {
   // A call to `address` succeeded.
   void Worked(const std::string& address);
   bool HasAnyWorked() const;
+  // Whether the TLS files have changed since the start. Reads them again.
+  bool HasRenewedCredentials();
 
   void Learn(const std::string& topic, const v1::DescribeTopicResponse& response);
   void LearnNode(const std::string& address);
@@ -130,6 +133,9 @@ class Brokers {
   void NoteFailure(const std::string& address, const std::string& topic, int32_t partition,
                    const absl::Status& status, bool away);
   void BecomePatientIfNoneConnects(const absl::Status& status) CAIRN_REQUIRES(mutex_);
+  void FollowCredentials(Clock::duration age) CAIRN_REQUIRES(mutex_);
+  // Running calls keep their channels.
+  void ReplaceChannels() CAIRN_REQUIRES(mutex_);
   size_t IndexOf(const std::string& address) CAIRN_REQUIRES(mutex_);
   bool IsShunned(size_t index) const CAIRN_REQUIRES(mutex_);
   bool HasSlowName(size_t index) CAIRN_REQUIRES(mutex_);
@@ -145,6 +151,7 @@ class Brokers {
                   const v1::DescribeTopicResponse& response, grpc::ClientContext* context);
 
   const ChannelFactory factory_;
+  const std::shared_ptr<Credentials> credentials_;  // shared with the factory
   SlowNames slow_names_;
   mutable base::Mutex mutex_;
   const std::shared_ptr<OpenCalls> asked_ = std::make_shared<OpenCalls>();
@@ -154,6 +161,7 @@ class Brokers {
   std::map<std::string, Topic> topics_ CAIRN_GUARDED_BY(mutex_);
   std::set<grpc::ClientContext*> asking_ CAIRN_GUARDED_BY(mutex_);
   bool is_patient_ CAIRN_GUARDED_BY(mutex_) = false;  // see ChannelKind
+  uint64_t renewals_ CAIRN_GUARDED_BY(mutex_) = 0;    // of the credentials that the channels have
   bool stopped_ CAIRN_GUARDED_BY(mutex_) = false;
 };
 

@@ -40,7 +40,7 @@ class BrokersTest : public testing::Test {
   std::shared_ptr<Brokers> MakeBrokers(const std::string& slow) {
     return std::make_shared<Brokers>(
         std::vector<std::string>{"a:1", "b:1"},
-        [](const std::string&, ChannelKind) { return nullptr; },
+        [](const std::string&, ChannelKind) { return nullptr; }, Credentials::Load({}).value(),
         [slow, answer = slow_result_](const std::string& host) -> env::Resolver::Addresses {
           if (host == slow) return answer.get();
           return std::vector<std::string>{"127.0.0.1"};
@@ -54,10 +54,13 @@ class BrokersTest : public testing::Test {
 
 TEST_F(BrokersTest, ConnectionsGetMoreTimeOnceAllSeedsHaveTimedOut) {
   bool is_patient = false;
-  Brokers brokers({"127.0.0.1:1", "127.0.0.1:2"}, [&](const std::string&, ChannelKind kind) {
-    is_patient = kind.is_patient;
-    return nullptr;
-  });
+  Brokers brokers(
+      {"127.0.0.1:1", "127.0.0.1:2"},
+      [&](const std::string&, ChannelKind kind) {
+        is_patient = kind.is_patient;
+        return nullptr;
+      },
+      Credentials::Load({}).value());
   const absl::Status slow = absl::UnavailableError("connection attempt timed out");
   brokers.Failed(brokers.Any().address, "", -1, slow);
   const Broker second = brokers.Any();
@@ -133,7 +136,8 @@ TEST_F(BrokersTest, GoesWhereNotLeaderPoints) {
 // The process died of it now and then: the answer's thread let go of the last channel.
 TEST(BrokersEndTest, WhoStopsWhileItAsksLetsGoOfTheChannelsLast) {
   for (int i = 0; i < 200; ++i) {
-    Brokers brokers({"127.0.0.1:1"}, MakeChannelFactory({}).value());
+    const auto credentials = Credentials::Load({}).value();
+    Brokers brokers({"127.0.0.1:1"}, MakeChannelFactory({}, credentials).value(), credentials);
     brokers.RefreshIfOlder("t", Brokers::Clock::duration::zero());
     brokers.Stop();
   }

@@ -7,19 +7,14 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <fstream>
-#include <iterator>
 #include <utility>
 
 #include "absl/strings/escaping.h"
 #include "base/mutex.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "base/text_encoding.h"
 #include "client/client_impl.h"
 #include "env/host_port.h"
-#include "security/tls/certificate_chain.h"
-#include "security/tls/tls_context.h"
 
 namespace cairn::client {
 namespace {
@@ -36,55 +31,6 @@ constexpr int kKeepaliveTimeMs = 3'000;
 constexpr int kKeepaliveTimeoutMs = 3'000;
 // Ten partitions still get 50 MB/s over a round trip of 50 ms.
 constexpr int kSmallWindowBytes = 256 << 10;
-
-absl::StatusOr<std::string> ReadPem(const std::string& path, std::string_view what) {
-  std::ifstream file(path, std::ios::binary);
-  // A stream's iterator would throw for a directory.
-  std::string text;
-  for (char byte = 0; file.get(byte);) text += byte;
-  if (!file.eof()) {
-    return absl::NotFoundError(base::StrCat("cannot read the ", what, " file '", path,
-                                            "': check the path and its permissions"));
-  }
-  return base::DecodeText(std::move(text));
-}
-
-absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>> MakeCredentials(const TlsFiles& tls) {
-  if (tls.ca_file.empty()) {
-    if (!tls.cert_file.empty() || !tls.key_file.empty()) {
-      return absl::InvalidArgumentError(
-          "a TLS certificate was given without a CA file: also specify the CA that signed the "
-          "broker's certificate");
-    }
-    return grpc::InsecureChannelCredentials();
-  }
-  if (tls.cert_file.empty() != tls.key_file.empty()) {
-    return absl::InvalidArgumentError("a TLS certificate and its key must be specified together");
-  }
-  grpc::SslCredentialsOptions options;
-  CAIRN_ASSIGN_OR_RETURN(options.pem_root_certs, ReadPem(tls.ca_file, "TLS CA"));
-  if (!tls.cert_file.empty()) {
-    CAIRN_ASSIGN_OR_RETURN(options.pem_cert_chain, ReadPem(tls.cert_file, "TLS certificate"));
-    CAIRN_ASSIGN_OR_RETURN(options.pem_private_key, ReadPem(tls.key_file, "TLS key"));
-    // gRPC would only say that it has no connection.
-    const auto usable = security::TlsContext::Make({.certificate = tls.cert_file,
-                                                    .key = tls.key_file,
-                                                    .authorities = tls.ca_file,
-                                                    .revocations = ""},
-                                                   {.certificate = options.pem_cert_chain,
-                                                    .key = options.pem_private_key,
-                                                    .authorities = options.pem_root_certs,
-                                                    .revocations = ""},
-                                                   {.role = security::TlsRole::kClient});
-    if (!usable.ok()) return usable.status();
-  }
-
-  // The file may name an intermediate CA. If it has another form, gRPC reads it as it is.
-  if (auto anchors = security::AsTrustAnchors(options.pem_root_certs); anchors.ok()) {
-    options.pem_root_certs = *std::move(anchors);
-  }
-  return grpc::SslCredentials(options);
-}
 
 using Interceptors = grpc::experimental::ClientInterceptorFactoryInterface;
 // Returns the header for the next call. Thread-safe.
@@ -211,8 +157,8 @@ absl::StatusOr<std::vector<std::string>> SplitAddresses(std::string_view list) {
   }
 }
 
-absl::StatusOr<ChannelFactory> MakeChannelFactory(const ClientOptions& options) {
-  CAIRN_ASSIGN_OR_RETURN(const auto credentials, MakeCredentials(options.tls));
+absl::StatusOr<ChannelFactory> MakeChannelFactory(
+    const ClientOptions& options, const std::shared_ptr<const Credentials>& credentials) {
   CAIRN_ASSIGN_OR_RETURN(const Authorization authorization, AuthorizationOf(options));
   grpc::ChannelArguments arguments;
   arguments.SetUserAgentPrefix("cairn/" CAIRN_VERSION);
@@ -236,10 +182,10 @@ absl::StatusOr<ChannelFactory> MakeChannelFactory(const ClientOptions& options) 
       own.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kSmallWindowBytes);
     }
     if (!UsesProxy(address)) own.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-    if (!authorization) return grpc::CreateCustomChannel(address, credentials, own);
+    if (!authorization) return grpc::CreateCustomChannel(address, credentials->Get(), own);
     std::vector<std::unique_ptr<Interceptors>> interceptors;
     interceptors.push_back(std::make_unique<PasswordShowers>(authorization));
-    return grpc::experimental::CreateCustomChannelWithInterceptors(address, credentials, own,
+    return grpc::experimental::CreateCustomChannelWithInterceptors(address, credentials->Get(), own,
                                                                    std::move(interceptors));
   };
 }

@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "cairn/client.h"
+#include "client/credentials.h"
 
 namespace grpc {
 class Channel;
@@ -39,7 +40,8 @@ struct ChannelKind {
 using ChannelFactory =
     std::function<std::shared_ptr<grpc::Channel>(const std::string& address, ChannelKind kind)>;
 
-// Reads the TLS files, once. Errors: as Client::Create.
-absl::StatusOr<ChannelFactory> MakeChannelFactory(const ClientOptions& options);
+// A channel keeps the credentials that were current when it was made. Errors: as Client::Create.
+absl::StatusOr<ChannelFactory> MakeChannelFactory(
+    const ClientOptions& options, const std::shared_ptr<const Credentials>& credentials);
 
 }  // namespace cairn::client

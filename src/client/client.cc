@@ -22,8 +22,10 @@ absl::StatusOr<std::shared_ptr<Client>> Client::Create(ClientOptions options) {
   }
   options.timeout_ms = client::BoundedTimeout(options.timeout_ms).count();
   CAIRN_ASSIGN_OR_RETURN(auto addresses, client::SplitAddresses(options.address));
-  CAIRN_ASSIGN_OR_RETURN(auto factory, client::MakeChannelFactory(options));
-  auto brokers = std::make_unique<client::Brokers>(std::move(addresses), std::move(factory));
+  CAIRN_ASSIGN_OR_RETURN(const auto credentials, client::Credentials::Load(options.tls));
+  CAIRN_ASSIGN_OR_RETURN(auto factory, client::MakeChannelFactory(options, credentials));
+  auto brokers =
+      std::make_unique<client::Brokers>(std::move(addresses), std::move(factory), credentials);
   auto impl = std::make_unique<Impl>(std::move(options), std::move(brokers));
   return std::shared_ptr<Client>(new Client(std::move(impl)));
 }
@@ -40,6 +42,16 @@ absl::Status Client::Impl::Translate(const grpc::Status& status) const {
 }
 
 absl::Status Client::Impl::Translate(absl::Status status) const {
+  // The node has accepted the certificate in the handshake, and no longer does. The next connection
+  // presents the new one, and fails in its handshake if that is no better.
+  const bool is_known_by_certificate =
+      !options_.tls.cert_file.empty() && options_.user.empty() && !options_.token;
+  if (absl::IsUnauthenticated(status) && is_known_by_certificate &&
+      brokers_->HasRenewedCredentials()) {
+    return absl::UnavailableError(base::StrCat(
+        "a connection with the previous certificate has ended: ", base::StdView(status.message())));
+  }
+
   if (status.code() != absl::StatusCode::kUnavailable || base::GetErrorInfo(status)) return status;
   const std::string_view why = base::StdView(status.message());
   return absl::UnavailableError(base::StrCat("cannot reach a broker at ", options_.address, ": ",

@@ -162,6 +162,7 @@ JoinRequest Membership::OpenRequest() {
   open.set_client_id(options_.client_id);
   open.set_session_ms(static_cast<int32_t>(options_.session_ms));
   open.set_rebalance_ms(static_cast<int32_t>(options_.rebalance_ms));
+  open.set_answers_pings(true);
   const base::MutexLock lock(mutex_);
   open.set_member(member_);
   if (generation_) open.set_generation(*generation_);
@@ -211,9 +212,22 @@ void Membership::SendNext() {
   if (request) (*writable_)->Write(*request);
 }
 
+void Membership::SendPong() {
+  const base::MutexLock lock(write_mutex_);
+  {
+    const base::MutexLock state(mutex_);
+    if (leaving_) return;
+  }
+  JoinRequest request;
+  request.mutable_pong();
+  if (writable_ != nullptr) (*writable_)->Write(request);
+}
+
 // ---- what is heard ----
 
 void Membership::Hear(const JoinResponse& response) {
+  if (response.has_ping()) SendPong();
+
   bool news = false;
   {
     const base::MutexLock lock(mutex_);
@@ -231,8 +245,9 @@ void Membership::Hear(const JoinResponse& response) {
       case JoinResponse::kError:
         HearRefused(ReadError(response.error()));
         break;
-      case JoinResponse::WHAT_NOT_SET:
-        break;  // a message of a later version
+      case JoinResponse::kPing:
+      case JoinResponse::WHAT_NOT_SET:  // a message of a later version
+        break;
     }
     if (news) has_news_.store(true, std::memory_order_release);
     changed_.NotifyAll();

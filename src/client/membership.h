@@ -105,6 +105,7 @@ class Membership {
   void End(absl::Status why);
   // Sends what is next, unless something is on its way that has to be answered first.
   void SendNext();
+  void SendPong();
   std::optional<v1::JoinRequest> NextRequest() CAIRN_REQUIRES(mutex_);
 
   const std::shared_ptr<Client> client_;  // shared with the rest of the program

@@ -19,6 +19,10 @@ constexpr int64_t kShortCallNs = 5'000 * kNsPerMs;
 constexpr int64_t kCommitNs = 10'000 * kNsPerMs;
 // These take at least five seconds, which covers a change of the coordinator.
 constexpr int kMaxFailedJoins = 25;
+// Pings are counted instead of seconds, so that a pause of this node is not held against the
+// client.
+constexpr int64_t kPingNs = 10'000 * kNsPerMs;
+constexpr int kMaxUnansweredPings = 3;
 
 template <typename Answer>
 bool ReachedCoordinator(const absl::StatusOr<Answer>& answer) {
@@ -84,6 +88,7 @@ void MemberSession::Start(std::shared_ptr<MemberListener> listener) {
       [self = shared_from_this(), listener = std::move(listener)]() mutable {
         if (self->state_ != State::kNew) return;
         self->listener_ = std::move(listener);
+        if (self->options_.answers_pings) self->PingLater();
         // The client goes on reading: a group that has not noticed anything needs not share anew.
         self->owns_ = !self->member_.empty() && self->generation_ >= 0;
         if (!self->owns_) return self->Join();
@@ -301,6 +306,26 @@ void MemberSession::EndSilence() {
   silence_timer_.reset();
 }
 
+void MemberSession::PingLater() {
+  ping_timer_ =
+      dependencies_.executor.PostAfter(kPingNs, [self = shared_from_this()] { self->Ping(); });
+}
+
+void MemberSession::Ping() {
+  if (state_ == State::kEnded) return;
+  if (unanswered_pings_ == kMaxUnansweredPings) {
+    return Fail(absl::UnavailableError("a group member has not answered a ping for 30 s"));
+  }
+
+  ++unanswered_pings_;
+  PingLater();
+  listener_->OnPing();
+}
+
+void MemberSession::Pong() {
+  dependencies_.executor.Post([self = shared_from_this()] { self->unanswered_pings_ = 0; });
+}
+
 // Partitions that the leader has not given out, or that are gone.
 bool MemberSession::TopicsHaveChanged() const {
   return std::any_of(counted_.begin(), counted_.end(), [this](const auto& known) {
@@ -379,6 +404,7 @@ void MemberSession::End(Leaving leaving, absl::AnyInvocable<void()> done) {
   listener_ = nullptr;
   ++round_;
   dependencies_.executor.Cancel(heartbeat_timer_);
+  dependencies_.executor.Cancel(ping_timer_);
   EndSilence();
   // Static members are away for a while, and come back.
   const bool stays = leaving == Leaving::kMayComeBack || !options_.instance.empty();

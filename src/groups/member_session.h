@@ -39,6 +39,7 @@ struct MemberOptions {
   std::string member;
   int32_t generation = -1;
   base::PoolUser user = {};
+  bool answers_pings = false;
 };
 
 // What a member may read.
@@ -55,6 +56,8 @@ class MemberListener {
   virtual void OnAssigned(const MemberShare& share) = 0;
   // To be answered with Revoked, when the client has committed what it wants to.
   virtual void OnRevoke() = 0;
+  // To be answered with Pong. It is called only with MemberOptions::answers_pings.
+  virtual void OnPing() {}
   // The session is over. Nothing else is called behind it.
   virtual void OnEnd(absl::Status why) = 0;
 };
@@ -79,6 +82,7 @@ class MemberSession final : public std::enable_shared_from_this<MemberSession> {
   // `listener` is shared with the session until its end.
   void Start(std::shared_ptr<MemberListener> listener);
   void Revoked();
+  void Pong();
   // `done` runs on the executor. Errors: FAILED_PRECONDITION with STALE_MEMBER when `generation` is
   // over; UNAVAILABLE; those of the coordinator.
   using CommitDone = absl::AnyInvocable<void(absl::Status)>;
@@ -112,6 +116,8 @@ class MemberSession final : public std::enable_shared_from_this<MemberSession> {
   void HeartbeatLater();
   void Heartbeat();
   void EndSilence();
+  void PingLater();
+  void Ping();
   bool TopicsHaveChanged() const;
   void Revoke();
   void Fail(absl::Status why);
@@ -132,7 +138,9 @@ class MemberSession final : public std::enable_shared_from_this<MemberSession> {
   std::map<std::string, int32_t> counted_;  // of a leader: partitions by topic, when it decided
   env::Executor::TimerId heartbeat_timer_ = 0;
   std::optional<env::Executor::TimerId> silence_timer_;  // while heartbeats reach no coordinator
-  int failed_joins_ = 0;                                 // in a row, for the same reason
+  env::Executor::TimerId ping_timer_ = 0;
+  int unanswered_pings_ = 0;
+  int failed_joins_ = 0;  // in a row, for the same reason
 };
 
 }  // namespace cairn::groups

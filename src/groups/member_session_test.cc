@@ -96,6 +96,9 @@ class TestListener final : public MemberListener {
     ++revocations;
     if (lets_go) session->Revoked();
   }
+  void OnPing() override {
+    if (!is_frozen) session->Pong();
+  }
   void OnEnd(absl::Status why) override { ended = std::move(why); }
 
   std::vector<int32_t> partitions() const {
@@ -107,6 +110,7 @@ class TestListener final : public MemberListener {
 
   MemberSession* session = nullptr;
   bool lets_go = true;
+  bool is_frozen = false;
   MemberShare share;
   int assignments = 0;
   int revocations = 0;
@@ -168,6 +172,22 @@ TEST_F(MemberSessionTest, AloneItReadsAllFromWhereTheGroupStands) {
   EXPECT_EQ(one.heard->share.partitions[2].topic_id, topic_->id);
   EXPECT_EQ(one.heard->assignments, 1);
   EXPECT_EQ(one.heard->revocations, 0);
+}
+
+TEST_F(MemberSessionTest, AFrozenClientLosesItsPartitionsIfItHasPromisedToAnswerPings) {
+  const Client frozen = Begin({.answers_pings = true});
+  const Client alive = Begin({.answers_pings = true});
+  const Client older = Begin();
+  older.heard->is_frozen = true;
+  Pass(100);
+  frozen.heard->is_frozen = true;
+  Pass(29);
+  EXPECT_EQ(frozen.heard->ended, std::nullopt);
+
+  Pass(15);
+  EXPECT_TRUE(absl::IsUnavailable(frozen.heard->ended.value_or(absl::OkStatus())));
+  EXPECT_EQ(alive.heard->partitions().size(), 2U);
+  EXPECT_EQ(older.heard->partitions().size(), 2U);
 }
 
 TEST_F(MemberSessionTest, WhoComesAndGoesChangesWhoReadsWhat) {

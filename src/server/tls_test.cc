@@ -1,5 +1,6 @@
 // TLS on the port: which clients each protocol lets in, and the effect of changed files.
 #include <atomic>
+#include <filesystem>
 #include <functional>
 #include <future>
 #include <thread>
@@ -7,6 +8,8 @@
 
 #include "cairn/admin.h"
 #include "cairn/client.h"
+#include "cairn/group_consumer.h"
+#include "cairn/producer.h"
 #include "consensus/peer/stranger_testing.h"
 #include "env/raw_client_testing.h"
 #include "server/secure_testing.h"
@@ -366,6 +369,41 @@ TEST_F(ReloadTest, ANewAuthorityEndsTheOldOnesCertificates) {
   EXPECT_FALSE(GrpcLetsIn(old));
   EXPECT_FALSE(ProduceOver(open).ok());
   EXPECT_TRUE(GrpcLetsIn(Issue(ClientRequest("alice"), other_authority_)));
+}
+
+TEST_F(ReloadTest, ARunningClientFollowsItsFilesThroughARotationOfTheAuthority) {
+  WritePolicy(
+      "p, alice, default, produce, allow\np, alice, default, consume, allow\n"
+      "p, alice, group:g, consume, allow\n");
+  server_->Reload(Config());
+  ASSERT_TRUE(Await([&] { return Count("policy reloaded") == 1; }));
+  const security::TlsFiles files = Issue(ClientRequest("alice"));
+  const auto client = Client::Create({.address = server_->address(),
+                                      .tls = {files.authorities, files.certificate, files.key}})
+                          .value();
+  const auto producer = Producer::Create(client, {.topic = "default"}).value();
+  const auto consumer =
+      GroupConsumer::Create(client, {.group = "g", .topics = {"default"}}).value();
+  const auto passes = [&](const std::string& value) {
+    ASSERT_EQ(producer->Produce({.value = value}), absl::OkStatus());
+    ASSERT_EQ(producer->Flush(), absl::OkStatus());
+    ASSERT_TRUE(Await([&] {
+      GroupRecord record;
+      const bool has_record = consumer->Next(record, 100) == GroupConsumer::Result::kRecord;
+      return !consumer->status().ok() || (has_record && record.value == value);
+    }));
+    ASSERT_EQ(consumer->status(), absl::OkStatus());
+  };
+  passes("before");
+
+  const security::TlsFiles renewed = Issue(ClientRequest("alice"), other_authority_);
+  std::filesystem::rename(renewed.certificate, files.certificate);
+  passes("with the certificate of another key");
+  std::filesystem::rename(renewed.key, files.key);
+  UseAuthority(other_authority_);
+  server_->Reload(Config());
+  ASSERT_TRUE(Await([&] { return Count("connections ended with their certificate") > 0; }));
+  passes("after");
 }
 
 // Certificates and policy change all the time. Allowed calls must pass, and forbidden calls must

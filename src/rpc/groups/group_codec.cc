@@ -169,7 +169,8 @@ absl::StatusOr<groups::MemberOptions> ReadMemberOptions(const ServiceContext& co
                                 .instance = open.instance(),
                                 .client_id = open.client_id().empty() ? "cairn" : open.client_id(),
                                 .member = open.member(),
-                                .user = report.pool_user()};
+                                .user = report.pool_user(),
+                                .answers_pings = open.answers_pings()};
   const int32_t least_ms = context.groups.coordinators().options().min_session_ms;
   const int32_t most_ms = context.groups.coordinators().options().max_session_ms;
   // Released clients send their default explicitly, so narrower bounds must not reject them.

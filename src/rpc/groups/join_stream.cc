@@ -98,6 +98,15 @@ class JoinStream final
     response.mutable_revoke();
     Tell(std::move(response));
   }
+  void OnPing() override {
+    JoinResponse response;
+    response.mutable_ping();
+    Advance([&]() CAIRN_REQUIRES(mutex_) {
+      // A client that sends pongs and reads nothing must not make the queue grow.
+      if (to_write_.empty() || !to_write_.back().has_ping())
+        to_write_.push_back(std::move(response));
+    });
+  }
   void OnEnd(absl::Status why) override { EndWith(std::move(why)); }
 
  private:
@@ -143,11 +152,14 @@ class JoinStream final
       case JoinRequest::kRevoked:
         session_->Revoked();
         return ReadOn();
+      case JoinRequest::kPong:
+        session_->Pong();
+        return ReadOn();
       case JoinRequest::kCommit:
         return Commit();
       default:
         return EndWith(absl::InvalidArgumentError(
-            "after `open`, a member may send only `commit` or `revoked`"));
+            "after `open`, a member may send only `commit`, `revoked` or `pong`"));
     }
   }
 
