@@ -302,6 +302,37 @@ class OperatorTest(QueueTest):
         self.assertEqual(self.drain(queue), ["b", "d"])
 
 
+class ArchiveTest(QueueTest):
+    def test_a_job_in_an_unreachable_archive_holds_up_no_other(self):
+        store = self.lab.directory / "archive"
+        store.mkdir()
+        flags = ("--archive-url", f"file://{store}", "--archive-delay-ms", "100", "--retention-interval-ms", "100")
+        cluster = Cairn(self.lab, "tiered", 1, flags)
+        queue = self.declare("cold", cluster=cluster)
+        cluster.run("topic", "alter", "cold", "--segment-bytes", "1MiB", "--local-retention-bytes", "1")
+        queue.send("old")
+        held = queue.take(1)
+        for _ in range(3):
+            queue.send("x" * 700_000)
+            queue.acknowledge(queue.take(1))
+        segments = "**/cold~*/0/00000000000000000000.store"
+        wait_until(lambda: not list(self.lab.directory.glob(segments)), "the job has left the disk")
+
+        cluster.nodes[0].stop()
+        folder = next(store.glob("*/topics/cold~*"))
+        away = folder.rename(self.lab.directory / "away")
+        folder.symlink_to("missing")
+        cluster.start_all()
+        queue.acknowledge(held, "RELEASE")
+        queue.send("new")
+        self.assertEqual([value_of(job) for job in queue.take(1)], ["new"])
+        self.assertIn("the archive cannot be read", cluster.attempt("consume", "cold", "--queue", "cold", "--timeout", "2").stderr)
+
+        folder.unlink()
+        away.rename(folder)
+        self.assertEqual([(value_of(job), job["deliveryCount"]) for job in queue.take(1)], [("old", 2)])
+
+
 class WorkerTest(QueueTest):
     def worker(self, queue, script, *flags):
         """Returns once a job has printed a line. Its stdout ends when all its processes have ended."""
@@ -355,6 +386,24 @@ class WorkerTest(QueueTest):
         killed = self.worker(queue, script)
         killed.kill()
         self.assertEqual(killed.communicate(timeout=LIMIT_S)[0], "")
+
+    def test_a_job_that_kills_its_worker_fails_alone(self):
+        queue = self.declare("deadly", "--lock", "1s", "--deliveries", "2")
+        queue.send("crash", 1, 2, 3)
+        first = self.worker(queue, "cat; sleep 999", "--concurrency", "4")
+        self.await_total(queue, "acquired", 4)
+        first.kill()
+        self.await_total(queue, "available", 4)
+
+        # A job that ran beside the deadly one would not end before the worker is killed.
+        script = """read job; [ $job != crash ] || { touch deadly; echo $job; sleep 999; }
+            sleep 0.2; [ ! -e deadly ] || sleep 999"""
+        second = self.worker(queue, script, "--concurrency", "4")
+        self.await_total(queue, "acquired", 1)
+        second.kill()
+        self.drain(queue)
+        self.await_total(queue, "lag", 0)
+        self.assertEqual(self.node.run("consume", "deadly-dead-letters").split(), ["crash"])
 
     def test_a_worker_says_when_it_creates_a_queue(self):
         declared = self.declare("existing")

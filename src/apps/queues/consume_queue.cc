@@ -9,7 +9,9 @@
 #include <map>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "apps/interrupt.h"
+#include "apps/queues/job_admission.h"
 #include "apps/queues/job_command.h"
 #include "apps/records/consume_flags.h"
 #include "apps/records/output_writer.h"
@@ -63,16 +65,41 @@ class QueueCommand {
   }
 
  private:
+  struct Fetched {
+    std::vector<Job> jobs = {};
+    JobAdmission::Delivery delivery = JobAdmission::Delivery::kFirst;
+    bool is_held_back = false;  // by the admission, so the queue may have more jobs
+  };
+
+  absl::StatusOr<Fetched> Fetch(uint64_t wanted) {
+    if (!admission_.BeginFetch(std::chrono::milliseconds(kJobWaitMs)))
+      return Fetched{.is_held_back = true};
+    const absl::Cleanup end = [this] { admission_.EndFetch(); };
+
+    CAIRN_ASSIGN_OR_RETURN(auto jobs, consumer_.NextJobs(static_cast<int32_t>(wanted), kJobWaitMs));
+    if (jobs.empty() || flags_.exec.empty()) return Fetched{.jobs = std::move(jobs)};
+
+    const auto delivery =
+        JobAdmission::DeliveryOf(jobs.front().delivery_count(), consumer_.status().delivery_limit);
+    if (admission_.Admit(delivery)) return Fetched{std::move(jobs), delivery};
+    CAIRN_RETURN_IF_ERROR(jobs.front().Return());
+    return Fetched{.is_held_back = true};
+  }
+
   absl::Status Work() {
     Stopwatch undecided;
     for (uint64_t wanted = Reserve(0); wanted > 0;) {
-      auto jobs = consumer_.NextJobs(static_cast<int32_t>(wanted), kJobWaitMs);
-      if (!jobs.ok()) {
-        CAIRN_RETURN_IF_ERROR(Tolerate(jobs.status()));
+      auto fetched = Fetch(wanted);
+      if (!fetched.ok()) {
+        CAIRN_RETURN_IF_ERROR(Tolerate(fetched.status()));
         WaitInterrupted(kJobWaitMs);
-      } else if (!jobs->empty()) {
-        CAIRN_ASSIGN_OR_RETURN(const size_t done, Process(*jobs));
-        wanted -= done;
+      } else if (fetched->is_held_back) {
+        undecided = {};
+      } else if (!fetched->jobs.empty()) {
+        absl::StatusOr<size_t> done;
+        admission_.Run(fetched->delivery, [&] { done = Process(fetched->jobs); });
+        CAIRN_RETURN_IF_ERROR(done.status());
+        wanted -= *done;
         undecided = {};
       } else if (!flags_.follow && !consumer_.status().may_have_more) {
         break;
@@ -219,6 +246,7 @@ class QueueCommand {
 
   const ConsumeFlags& flags_;
   QueueConsumer consumer_;
+  JobAdmission admission_;
   const RecordPrinter printer_;
   std::map<std::string, decoding::RecordDecoder> decoders_;  // by topic
   SharedOutput output_{STDOUT_FILENO};

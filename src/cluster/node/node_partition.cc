@@ -31,6 +31,14 @@ absl::Status LeaderNotAsked() {
                          base::reason::kNotLeader);
 }
 
+// Tells a reader which records do not need the archive.
+absl::Status WithLocalStart(const absl::Status& status, Offset disk_start) {
+  auto info = base::GetErrorInfo(status);
+  if (!info || info->reason != base::reason::kArchiveUnreachable) return status;
+  info->metadata["local_start"] = base::StrCat(disk_start.value());
+  return base::WithErrorInfo(status, *info);
+}
+
 // True if the archive's start may have moved since this node read it.
 bool NeedsMarkers(const broker::HostedReplica& local, const archive::ChainReader& archive) {
   return !local.replica->is_leader() || archive.StartMovesElsewhere();
@@ -306,8 +314,11 @@ absl::StatusOr<broker::FetchResult> NodePartition::ReadNow(Offset from, size_t m
   CAIRN_RETURN_IF_ERROR(local->partition->CheckOpen());
   CAIRN_ASSIGN_OR_RETURN(const auto archive, Archive(*local));
   // Without an archive, the replica reports where the log begins.
-  return archive == nullptr ? local->partition->ReadNow(from, max_bytes, source, isolation_)
-                            : ReadArchived(*local, *archive, from, max_bytes, source);
+  if (archive == nullptr) return local->partition->ReadNow(from, max_bytes, source, isolation_);
+
+  auto read = ReadArchived(*local, *archive, from, max_bytes, source);
+  if (!read.ok()) return WithLocalStart(read.status(), local->partition->log_start());
+  return read;
 }
 
 absl::StatusOr<broker::FetchResult> NodePartition::ReadArchived(const broker::HostedReplica& local,
@@ -378,8 +389,11 @@ broker::RecordWait NodePartition::AwaitRecords(Offset from, Ready ready) {
   if (const auto archive = from < disk_start ? Archive(*local).value_or(nullptr) : nullptr) {
     const auto start = archive->Start(disk_start);
     const bool known = start.ok() && *start;
-    return {archive, known ? archive->AwaitRecords(from, std::move(ready))
-                           : archive->AwaitStart(disk_start, std::move(ready))};
+    Ready then = [disk_start, ready = std::move(ready)](const absl::Status& status) mutable {
+      ready(WithLocalStart(status, disk_start));
+    };
+    return {archive, known ? archive->AwaitRecords(from, std::move(then))
+                           : archive->AwaitStart(disk_start, std::move(then))};
   }
   return local->partition->AwaitRecords(from, isolation_, std::move(ready));
 }

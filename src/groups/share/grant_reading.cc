@@ -20,6 +20,9 @@ constexpr size_t kSharedBatchBytes = 4096;
 // kafka::kMaxElements.
 constexpr int64_t kMaxLookAhead = 10'000;
 
+// A job in an unreachable archive is offered again after this long.
+constexpr int64_t kUnreachableDelayMs = 5'000;
+
 // The due time is 0 for a record without one. Nullopt: its header is unreadable.
 std::optional<LongestWait> WaitOf(const OpenedBatch& batch, size_t index) {
   if (!batch.may_have_delays) return LongestWait();
@@ -63,10 +66,17 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
       ShareGrant& grant = wanted_.grants[next_];
       JobReader& reader = *wanted_.readers.at(grant.partition);
       absl::Status& status = result_.partitions[grant.partition].status;
+      const int64_t unreachable_end =
+          std::min(wanted_.unreachable_below[grant.partition], grant.end);
+      if (grant.first < unreachable_end) {
+        Skip(ReadNote::Type::kNotDue, unreachable_end, grant, kUnreachableDelayMs);
+      }
+
       while (grant.first < grant.end && status.ok() && !is_full_) {
         const auto found = reader.Find(grant.first);
         if (found.ok() && found->kind == Kind::kNotLoaded) {
-          if (!is_late_) return Await(reader, grant.first, status);
+          if (!is_late_ && !result_.late.contains(grant.partition))
+            return Await(reader, grant, status);
           result_.late.try_emplace(grant.partition, grant.first);
           break;
         }
@@ -98,7 +108,7 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
 
   env::Executor& executor() const { return wanted_.readers.begin()->second->executor(); }
 
-  void Await(JobReader& reader, int64_t offset, absl::Status& status) {
+  void Await(JobReader& reader, const ShareGrant& grant, absl::Status& status) {
     if (!timer_) {
       timer_ = executor().PostAfter(wanted_.patience_ns, [self = shared_from_this()] {
         if (self->done_ == nullptr) return;
@@ -106,11 +116,16 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
         self->Continue();
       });
     }
-    reader.Load(offset, [self = shared_from_this(), &status](const absl::Status& loaded) {
-      if (self->is_late_) return;
-      status = loaded;
-      self->Continue();
-    });
+    reader.Load(grant.first,
+                [self = shared_from_this(), grant, &status](const absl::Status& loaded) {
+                  if (self->is_late_) return;
+                  if (LocalStartIn(loaded) > 0) {
+                    self->result_.late.try_emplace(grant.partition, grant.first);
+                  } else {
+                    status = loaded;
+                  }
+                  self->Continue();
+                });
   }
 
   void Skip(ReadNote::Type type, int64_t end, ShareGrant& grant, int64_t delay_ms = 0) {

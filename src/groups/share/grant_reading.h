@@ -18,6 +18,8 @@ struct GrantsToRead {
   std::vector<ShareGrant> grants;
   // The key is the partition. The agent shares the readers.
   std::map<int32_t, std::shared_ptr<JobReader>> readers;
+  // Maps a partition to the offset below which records are in an unreachable archive.
+  std::map<int32_t, int64_t> unreachable_below = {};
   int64_t ticket = 0;
   int32_t max_records = 0;
   size_t max_bytes = 0;
@@ -35,7 +37,8 @@ struct GrantsToRead {
 struct ReadGrants {
   std::map<int32_t, ShareResult::Partition> partitions;
   std::vector<ReadNote> notes;
-  // Maps a partition to its first offset that was not read in time.
+  // Maps a partition to its first offset that was not read in time, or needs an unreachable
+  // archive.
   std::map<int32_t, int64_t> late;
   bool too_large = false;  // The first record exceeds max_record_bytes.
   int64_t records = 0;

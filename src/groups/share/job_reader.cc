@@ -27,16 +27,17 @@ int64_t EndOffsetOf(const log::Entry& entry) {
   return static_cast<int64_t>(entry.header.end_offset().value());
 }
 
-// Returns the log start from an OFFSET_OUT_OF_RANGE error, and 0 for other errors.
-int64_t LogStartIn(const absl::Status& error) {
+// Returns 0 if the error has no such offset.
+int64_t OffsetIn(const absl::Status& error, const std::string& key) {
   auto info = base::GetErrorInfo(error);
-  int64_t start = 0;
-  const bool has_start =
-      absl::IsOutOfRange(error) && info && absl::SimpleAtoi(info->metadata["log_start"], &start);
-  return has_start ? start : 0;
+  int64_t offset = 0;
+  const bool has_offset = info && absl::SimpleAtoi(info->metadata[key], &offset);
+  return has_offset ? offset : 0;
 }
 
 }  // namespace
+
+int64_t LocalStartIn(const absl::Status& error) { return OffsetIn(error, "local_start"); }
 
 absl::StatusOr<std::shared_ptr<broker::Partition>> OpenSharePartition(const cluster::Node& node,
                                                                       const SharePartition& id,
@@ -210,7 +211,7 @@ bool JobReader::CountPeriodAndKeep() {
 
 absl::Status JobReader::Keep(int64_t from, absl::StatusOr<broker::FetchResult> read) {
   if (!read.ok()) {
-    removed_ = LogStartIn(read.status());
+    removed_ = absl::IsOutOfRange(read.status()) ? OffsetIn(read.status(), "log_start") : 0;
     if (from < removed_) return absl::OkStatus();
     if (!absl::IsOutOfRange(read.status())) return read.status();
   }

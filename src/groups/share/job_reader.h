@@ -37,6 +37,9 @@ absl::StatusOr<std::shared_ptr<broker::Partition>> OpenSharePartition(const clus
                                                                       broker::Isolation isolation,
                                                                       ReadsFor reader);
 
+// For an error of an unreachable archive: the first offset that does not need it. Otherwise 0.
+int64_t LocalStartIn(const absl::Status& error);
+
 // A batch, with the place of each record in its uncompressed bytes.
 struct OpenedBatch {
   struct Record {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/error_info.h"
 #include "cluster/plan/settings/share_settings.h"
 #include "groups/coordinators.h"
 
@@ -122,7 +123,10 @@ void ShareAgent::EndWithoutRecords(int64_t id) {
     // An empty response would tell a worker without a session that the queue is drained.
     const bool is_native_fetch = request.fetches && request.asked.session == 0;
     if (source.is_loading() && is_native_fetch) {
-      result.partitions[index].status = absl::UnavailableError("the records are still being read");
+      result.partitions[index].status =
+          base::MakeError(absl::StatusCode::kUnavailable,
+                          "the records are still being read from a slow archive or disk",
+                          base::reason::kArchiveUnreachable);
     }
 
     if (!request.fetches || source.start_error() == ErrorCode::kNone) continue;

@@ -291,8 +291,9 @@ void ShareAgent::Read(const Flight::Step& step, std::vector<ShareGrant> grants, 
 
   for (ShareGrant& grant : wanted.grants) {
     grant.partition = step.fetched.at(grant.partition);
-    wanted.readers[grant.partition] =
-        request.sources[static_cast<size_t>(grant.partition)]->source->reader();
+    const ShareSource& source = *request.sources[static_cast<size_t>(grant.partition)]->source;
+    wanted.readers[grant.partition] = source.reader();
+    wanted.unreachable_below[grant.partition] = source.unreachable_below();
   }
 
   auto done = scope_.Bind(

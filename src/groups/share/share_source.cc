@@ -73,14 +73,40 @@ void ShareSource::Preload(int64_t offset) {
   if (!is_open()) return;
 
   state_ = State::kLoading;
-  auto resume = scope_.Bind([this](const absl::Status& status) {
+  auto resume = scope_.Bind([this, offset](const absl::Status& status) {
     if (state_ != State::kLoading) return;
-    if (!status.ok()) return Fail(status);
+    if (LocalStartIn(status) > offset) {
+      if (archive_error_.ok()) ProbeArchiveLater(offset);
+      archive_error_ = status;
+    } else if (!status.ok()) {
+      return Fail(status);
+    }
     state_ = State::kOpen;
     dependencies_.on_change();
   });
   dependencies_.reader.Post([loader = reader_, offset, then = std::move(resume)]() mutable {
     loader->Preload(offset, std::move(then));
+  });
+}
+
+void ShareSource::ProbeArchiveLater(int64_t offset) {
+  scope_.After(kSourcePauseNs, [this, offset] { ProbeArchive(offset); });
+}
+
+// It has its own reader, because a reader serves one read at a time.
+void ShareSource::ProbeArchive(int64_t offset) {
+  auto done = scope_.Bind([this, offset](const absl::Status& status) {
+    if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status))
+      return ProbeArchiveLater(offset);
+    archive_error_ = absl::OkStatus();  // The next read reports any other error.
+  });
+
+  auto log = OpenSharePartition(dependencies_.node, id_, isolation_, ReadsFor::kNode);
+  if (!log.ok()) return done(log.status());
+  auto probe = std::make_shared<JobReader>(*std::move(log), dependencies_.node.response_memory(),
+                                           dependencies_.reader, JobReader::Options());
+  dependencies_.reader.Post([probe = std::move(probe), offset, then = std::move(done)]() mutable {
+    probe->Load(offset, std::move(then));
   });
 }
 

@@ -31,11 +31,14 @@ class ShareSource {
   void Stop() { wait_.Cancel(); }
   // The source pauses, and then opens the log again.
   void Fail(absl::Status why);
-  // The source pauses until its reader has this offset.
+  // The source pauses until its reader has this offset. If that fails because the archive is
+  // unreachable, it serves the local records, and tries the offset again in the background.
   void Preload(int64_t offset);
 
   const SharePartition& id() const { return id_; }
-  const absl::Status& status() const { return status_; }
+  const absl::Status& status() const { return status_.ok() ? archive_error_ : status_; }
+  // The records below this offset are in an unreachable archive.
+  int64_t unreachable_below() const { return LocalStartIn(archive_error_); }
   ErrorCode start_error() const { return start_error_; }
   // It is not null once the source has been open.
   const std::shared_ptr<JobReader>& reader() const { return reader_; }
@@ -63,6 +66,8 @@ class ShareSource {
 
   void Open();
   void AwaitRecords();
+  void ProbeArchiveLater(int64_t offset);
+  void ProbeArchive(int64_t offset);
 
   const Dependencies dependencies_;
   const SharePartition id_;
@@ -70,6 +75,7 @@ class ShareSource {
   env::Scope scope_{dependencies_.executor};
   State state_ = State::kClosed;
   absl::Status status_;
+  absl::Status archive_error_;         // A probe is running or due while it is not OK.
   std::shared_ptr<JobReader> reader_;  // Running reads share it.
   broker::RecordWait wait_;
   bool is_waiting_ = false;
