@@ -142,7 +142,26 @@ void Archiver::TakeEnd(const std::optional<LastObject>& found) {
             .unnoted = summary};
   if (committed_.log != nullptr && committed_.log->first().offset > summary.end.offset)
     return CheckShortChain(std::move(last), summary.written_ms);
+  if (committed_.log != nullptr && committed_.log->next().offset < summary.end.offset)
+    return CheckLongChain(std::move(last), summary.written_ms);
   ContinueAfter(std::move(last), summary.written_ms);
+}
+
+// A leader has every committed record, so only a deposed one may be behind its archive.
+void Archiver::CheckLongChain(Last last, int64_t written_ms) {
+  dependencies_.prove_lead([self = shared_from_this(), last = std::move(last),
+                            written_ms](const absl::Status& leads) mutable {
+    if (!leads.ok()) return self->Fail(leads);
+    if (self->stopped_) return self->Finish();
+
+    const Offset log_end = self->committed_.log->next().offset;
+    if (log_end >= last.end.offset) return self->ContinueAfter(std::move(last), written_ms);
+    self->Fail(base::MakeError(
+        absl::StatusCode::kFailedPrecondition,
+        base::StrCat("the archive ends at offset ", last.end.offset.value(), ", but the log at ",
+                     log_end.value(), ". Was this cluster started from a snapshot?"),
+        kConflictReason));
+  });
 }
 
 void Archiver::CheckShortChain(Last last, int64_t written_ms) {
@@ -152,7 +171,8 @@ void Archiver::CheckShortChain(Last last, int64_t written_ms) {
                written_ms](const absl::StatusOr<std::optional<Offset>>& lost) mutable {
                 if (!lost.ok()) return self->Fail(lost.status());
                 // A skip would make the lost records, and all before them, look expired.
-                if (*lost && self->committed_.log != nullptr) {
+                if (self->committed_.log != nullptr &&
+                    (*lost || self->LacksTrimmedRecords(*last.unnoted))) {
                   const log::LogStart first = self->committed_.log->first();
                   last.end.offset = first.offset;
                   last.end.index = first.index;
@@ -162,6 +182,21 @@ void Archiver::CheckShortChain(Last last, int64_t written_ms) {
                 }
                 self->ContinueAfter(std::move(last), written_ms);
               });
+}
+
+bool Archiver::LacksTrimmedRecords(const ObjectSummary& last) const {
+  const auto policy =
+      dependencies_.retention_if_trimmed ? dependencies_.retention_if_trimmed() : std::nullopt;
+  const log::Log& log = *committed_.log;
+  if (!policy || !last.has_entries() || BeginsAfterGap(log, last.end)) return false;
+
+  // Retention removes the oldest records first, so it would have removed that object's, too.
+  const int64_t newest_ms =
+      std::min(last.max_timestamp_ms.value_or(last.written_ms), last.written_ms);
+  const bool is_old = policy->ms >= 0 && newest_ms < dependencies_.clock->WallMs() - policy->ms;
+  const bool is_full =
+      policy->bytes >= 0 && std::cmp_greater_equal(log.size_bytes(), policy->bytes);
+  return !is_old && !is_full && policy->deleted_before < last.end.offset;
 }
 
 void Archiver::BeginAtLogStart() {

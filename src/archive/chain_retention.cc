@@ -165,13 +165,14 @@ void ChainRetention::CheckStart(Offset first, absl::AnyInvocable<void()> next) {
                 self->CompareStart(first, **marked);
                 return next();
               }
-              // An early release wrote this chain without markers, so its current start is
-              // accepted.
+              // A lifecycle rule may have deleted the known marker. Otherwise an early release
+              // wrote this chain without markers, so its current start is accepted.
+              const Offset start = self->marker_.value_or(first);
               PutStartMarker(
-                  *self->dependencies_.store, self->folder_, first,
-                  [self, first, next = std::move(next)](const absl::Status& done) mutable {
+                  *self->dependencies_.store, self->folder_, start,
+                  [self, first, start, next = std::move(next)](const absl::Status& done) mutable {
                     if (!done.ok()) return self->Finish(done);
-                    self->CompareStart(first, first);
+                    self->CompareStart(first, start);
                     next();
                   });
             });
@@ -228,6 +229,8 @@ void ChainRetention::Follow(const Oldest& link) {
 }
 
 void ChainRetention::CheckInheritance(const Oldest& link, absl::AnyInvocable<void(bool)> next) {
+  if (dependencies_.shares_origin && dependencies_.shares_origin()) return next(false);
+
   const std::string& origin = link.summary.origin;
   const auto owner = base::Uuid::Parse(origin.substr(0, origin.find('/')));
   if (!owner.ok()) return Finish(owner.status());

@@ -48,6 +48,8 @@ class ChainRetention : public std::enable_shared_from_this<ChainRetention> {
     int64_t least_age_ms = 0;
     // Gets the chain's start once a marker proves it, and before any deletion. May be empty.
     std::function<void(Offset)> on_start = {};
+    // Whether another restored topic decides about the linked objects. May be empty.
+    std::function<bool()> shares_origin = {};
   };
   // The size of the log, which size-based retention needs.
   struct LogExtent {

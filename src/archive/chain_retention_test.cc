@@ -194,8 +194,11 @@ class HeirTest : public ChainRetentionTest {
     EXPECT_TRUE(builder.Add(TestBatch(end.offset, end.index, Term(1), 10, "v")));
     end = Put(folder, builder.Finish());
     const auto retention = std::make_shared<ChainRetention>(
-        ChainRetention::Dependencies{&store_, &clock_,
-                                     [](const auto&, auto done) { done(absl::OkStatus()); }},
+        ChainRetention::Dependencies{
+            .store = &store_,
+            .clock = &clock_,
+            .confirm = [](const auto&, auto done) { done(absl::OkStatus()); },
+            .shares_origin = [this] { return shares_origin_; }},
         folder);
     return {.folder = folder, .end = end, .retention = retention};
   }
@@ -229,7 +232,14 @@ class HeirTest : public ChainRetentionTest {
   }
 
   const base::Uuid heir_ = base::Uuid::FromRandom(9, 9);
+  bool shares_origin_ = false;
 };
+
+TEST_F(HeirTest, ASecondCopyLeavesTheInheritedObjectsAlone) {
+  Inherit();
+  shares_origin_ = true;
+  EXPECT_EQ(RestoreAndEmpty(base::Uuid::FromRandom(1, 1)).size(), 4u + 1u);
+}
 
 TEST_F(HeirTest, OnlyAnHeirDeletesLinkedObjects) {
   EXPECT_EQ(RestoreAndEmpty(base::Uuid::FromRandom(1, 1)).size(), 4u + 1u);
@@ -303,6 +313,16 @@ TEST_F(ChainRetentionTest, ABeginningThatSomebodyElseRemovedIsMissing) {
   executor_.RunFor(600 * kSecondNs);
   Apply({});
   EXPECT_FALSE(retention_->missing().has_value());
+}
+
+TEST_F(ChainRetentionTest, ALeaderRestoresAMarkerThatWasDeletedWithTheFirstObjects) {
+  Apply({});
+  RemoveFirst();
+  store_.Delete(Names(StartFolder(folder_)).front(), [](const auto&) {});
+  executor_.RunFor(86'400 * kSecondNs);
+  Apply({});
+  ASSERT_TRUE(retention_->missing().has_value());
+  EXPECT_EQ(retention_->missing()->from, Offset(0));
 }
 
 TEST_F(ChainRetentionTest, WhatRetentionRemovedIsNotMissing) {

@@ -131,6 +131,9 @@ class StoreVerification {
       if (start) verifier_.TakeStart({folder, *start});
     }
 
+    const auto oldest = archive::ParseObjectName(folder, objects.front().name);
+    if (!verifier_.LatestStart(folder) && oldest > Offset()) VerifyOwner(folder);
+
     const Offset start = verifier_.LatestStart(folder).value_or(Offset());
     for (size_t i = 0; i < objects.size(); ++i) {
       const auto first = archive::ParseObjectName(folder, objects[i].name);
@@ -138,6 +141,18 @@ class StoreVerification {
       if (!has_expired) verifier_.Take(objects[i], tails[i]);
     }
     return absl::OkStatus();
+  }
+
+  // Early releases wrote no markers. A lifecycle rule deletes them, but also the cluster's file.
+  void VerifyOwner(const std::string& folder) {
+    const std::string name = base::StrCat(folder.substr(0, folder.find('/')), kOwnerName);
+    const absl::Status read = env::GetObject(store_, name).status();
+    if (absl::IsNotFound(read)) {
+      verifier_.Find(folder, base::StrCat("its first objects, its start marker and ", name,
+                                          " are missing; look for a lifecycle rule"));
+    } else if (!read.ok()) {
+      verifier_.NoteError(name, read);
+    }
   }
 
   bool LacksObjects(const std::string& folder, const Tails& tails) const {

@@ -66,6 +66,8 @@ struct RetentionPolicy {
   int64_t ms = -1;     // by record timestamp; -1 keeps all
   // A client deleted the records before this offset.
   Offset deleted_before = {};
+  // An archive may have the records before the log's start. They must expire before any here do.
+  bool follows_archive = false;
 };
 
 // A folder in the log's directory. The next opening removes its leftovers.

@@ -69,6 +69,9 @@ Offset Log::FindRetained(const RetentionPolicy& policy, Offset limit, LastSegmen
 
   const std::optional<int64_t> now_ms = clock_.ExpiryMs();
   Offset start = start_offset();
+  // The archived records were written before the first segment was created.
+  const bool has_earlier = policy.follows_archive && list.front()->base_offset() > Offset();
+  const int64_t earlier_ms = has_earlier ? list.front()->header().created_ms : INT64_MIN;
   for (size_t i = 0; i < candidates; ++i) {
     // The end is read first, so that the timestamp covers all records before it.
     const Offset end = list[i]->end_offset();
@@ -83,7 +86,8 @@ Offset Log::FindRetained(const RetentionPolicy& policy, Offset limit, LastSegmen
 
     total -= sizes[i];
     const bool is_excess = policy.bytes >= 0 && total >= static_cast<uint64_t>(policy.bytes);
-    const bool is_old = policy.ms >= 0 && now_ms && newest_ms < *now_ms - policy.ms;
+    const bool is_old =
+        policy.ms >= 0 && now_ms && std::max(newest_ms, earlier_ms) < *now_ms - policy.ms;
     if (!is_excess && !is_old) break;
     start = std::max(start, end);
   }

@@ -64,6 +64,26 @@ TEST_F(LogTest, RecordsWithoutTimestampsExpireByTheTimeOfWriting) {
   EXPECT_EQ(log_->start_offset(), Offset(1));
 }
 
+TEST_F(LogTest, OldTimestampsDoNotExpireBeforeTheArchivedRecordsThatPrecedeThem) {
+  options_.segment_ms = 1000;
+  Reopen();
+  ASSERT_TRUE(Append("archived").ok());
+  clock_.now_ms += 2000;
+  ASSERT_TRUE(ApplyRetention({.ms = 1000}, log_->end_offset()).ok());
+  ASSERT_EQ(log_->start_offset(), Offset(1));
+
+  const int64_t now_ms = clock_.now_ms.exchange(1);
+  ASSERT_TRUE(Append("backfilled").ok());
+  const RetentionPolicy policy{.ms = 60'000, .follows_archive = true};
+  clock_.now_ms = now_ms + 2000;
+  ASSERT_TRUE(ApplyRetention(policy, log_->end_offset()).ok());
+  EXPECT_EQ(log_->start_offset(), Offset(1));
+
+  clock_.now_ms += 60'000;
+  ASSERT_TRUE(ApplyRetention(policy, log_->end_offset()).ok());
+  EXPECT_EQ(log_->start_offset(), Offset(2));
+}
+
 TEST_F(LogTest, ALogSmallerThanASegmentLosesItsOldRecords) {
   options_.segment_bytes = 10 << 20;
   Reopen();

@@ -46,6 +46,18 @@ class LossesTest(unittest.TestCase):
         self.cluster.run("topic", "delete-records", "events", "--before", "3", "--yes")
         self.assertEqual(self.cluster.run_until_ok("consume", "events").split(), ["fourth"])
 
+    def test_verify_reports_a_lifecycle_rule_that_has_also_deleted_the_marker(self):
+        self.cluster.run("topic", "create", "events")
+        self.write("events", "old")
+        wait_until(lambda: list(self.store.glob("*/starts/events~*/0/*")), "the marker is written")
+        expired = [path for path in self.store.rglob("*") if path.is_file()]
+        self.write("events", "new")
+        self.cluster.nodes[0].stop()
+        for path in expired:
+            path.unlink(missing_ok=True)
+        verify = self.cluster.lab.start("verify", [CAIRN, "archive", "verify", "--archive-url", self.url])
+        verify.await_output("look for a lifecycle rule")
+
     def test_a_restore_in_place_reports_a_hole(self):
         self.cluster.run("topic", "create", "events")
         for text in ("first", "second", "third"):

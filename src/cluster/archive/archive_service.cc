@@ -27,6 +27,29 @@ bool HasRetention(const Metadata& metadata, GroupId group, const log::RetentionP
   return own.ms == policy.ms && own.bytes == policy.bytes;
 }
 
+std::optional<log::RetentionPolicy> RetentionIfTrimmed(const Metadata& metadata, GroupId group) {
+  const Topic* const topic = metadata.FindTopic(TopicOf(group));
+  const PartitionInfo* const partition = metadata.FindPartition(group);
+  if (topic == nullptr || partition == nullptr) return std::nullopt;
+  if (!broker::HasLocalRetention(topic->settings) && !topic->settings.was_trimmed)
+    return std::nullopt;
+
+  log::RetentionPolicy policy = broker::RetentionOf(topic->settings);
+  policy.deleted_before = partition->deleted_before;
+  return policy;
+}
+
+// If a topic was restored several times, only the one with its name may delete the shared objects.
+bool SharesOrigin(const Metadata& metadata, GroupId group) {
+  const Topic* const topic = metadata.FindTopic(TopicOf(group));
+  if (topic == nullptr) return true;
+  const bool has_its_name =
+      topic->restored_from.find(base::StrCat("/", topic->name, "~")) != std::string::npos;
+  return !has_its_name && std::ranges::any_of(metadata.topics, [topic](const auto& other) {
+    return &other.second != topic && other.second.restored_from == topic->restored_from;
+  });
+}
+
 // Objects written at a time. They take all connections of the S3 client.
 constexpr size_t kMaxWrites = 4;
 constexpr size_t kMaxRemovals = 2;
@@ -270,9 +293,15 @@ ArchiveService::Work ArchiveService::MakeWork(
       .reader = shard.reader != nullptr ? shard.reader : shard.disk,
       .producers = broker::ContinueProducers,
       .prove_lead = prove_lead,
-      .list_topic = [registrar = registrar_.get(), id = spec.topic.id](TopicRegistrar::Done done) {
-        registrar->Register(id, std::move(done));
-      }};
+      .list_topic = [registrar = registrar_.get(), id = spec.topic.id](
+                        TopicRegistrar::Done done) { registrar->Register(id, std::move(done)); },
+      .retention_if_trimmed =
+          [node = dependencies_.node, group = spec.group] {
+            return RetentionIfTrimmed(node->metadata()->metadata, group);
+          }};
+  const auto shares_origin = [node = dependencies_.node, group = spec.group] {
+    return SharesOrigin(node->metadata()->metadata, group);
+  };
   // A record without its schema is unreadable, so the schemas must not arrive later.
   const int64_t delay_ms = spec.topic.name == broker::kSchemasTopic ? 0 : dependencies_.delay_ms;
   const archive::Archiver::Options chain{.chain = {.cluster = cluster,
@@ -294,7 +323,8 @@ ArchiveService::Work ArchiveService::MakeWork(
                                                     .clock = dependencies_.clock,
                                                     .confirm = confirm,
                                                     .least_age_ms = dependencies_.least_age_ms,
-                                                    .on_start = on_start},
+                                                    .on_start = on_start,
+                                                    .shares_origin = shares_origin},
               folder),
           .bases = std::make_shared<archive::BaseWriter>(with, chain, dependencies_.bases,
                                                          *dependencies_.random),

@@ -59,7 +59,11 @@ void Retention::Choose(const std::shared_ptr<const broker::HostedReplica>& hoste
   const Topic* const topic = view->metadata.FindTopic(TopicOf(group));
   if (hosted->partition == nullptr || topic == nullptr) return;
 
-  const log::RetentionPolicy policy = broker::RetentionOf(topic->settings);
+  log::RetentionPolicy policy = broker::RetentionOf(topic->settings);
+  const bool may_be_trimmed =
+      broker::HasLocalRetention(topic->settings) || topic->settings.was_trimmed;
+  policy.follows_archive =
+      !topic->restored_from.empty() || (may_be_trimmed && !view->metadata.archive_store.is_nil());
   auto note = [group, view, policy, weak = std::weak_ptr(hosted)](Choices& all, Offset before) {
     if (before == Offset()) return;
     all[group] = {.hosted = weak, .chosen_by = view, .policy = policy, .before = before};
