@@ -61,6 +61,11 @@ absl::StatusOr<Published> FetchPublished(env::FileSystem& fs, const Issuer& issu
     if (has_console) {
       published.authorization_endpoint = TextAt(document, "authorization_endpoint");
       published.token_endpoint = TextAt(document, "token_endpoint");
+      if (published.authorization_endpoint.empty() || published.token_endpoint.empty()) {
+        return absl::InvalidArgumentError(base::StrCat(
+            url,
+            " lacks authorization_endpoint or token_endpoint, which console_client_id requires"));
+      }
       CAIRN_RETURN_IF_ERROR(SecureOriginOf(published.authorization_endpoint).status());
       CAIRN_RETURN_IF_ERROR(SecureOriginOf(published.token_endpoint).status());
     }

@@ -101,6 +101,30 @@ TEST_F(OperationChangesTest, RulesThatAreReportedAsFailedAreNotStored) {
   EXPECT_EQ(CallAdmin(*super_user_, &AdminStub::ListAcls, v1::ListAclsRequest())->acls_size(), 0);
 }
 
+TEST_F(OperationChangesTest, ANewPasswordForOneMechanismEndsThatOfBothButNoSeparateOne) {
+  const auto admin = Open("admin");
+  const auto set = [&](const std::vector<int8_t>& mechanisms, const std::string& salt) {
+    const std::string salted(64, 's');
+    kafka::AlterUserScramCredentialsRequest request;
+    for (const int8_t mechanism : mechanisms) {
+      const size_t size = mechanism == 1 ? 32 : 64;
+      request.upsertions.push_back({.name = "shop",
+                                    .mechanism = mechanism,
+                                    .iterations = 4096,
+                                    .salt = {salt},
+                                    .salted_password = {std::string_view(salted).substr(0, size)}});
+    }
+    admin->CallKafka<kafka::AlterUserScramCredentialsResponse>(request, 0);
+    return CallAdmin(*super_user_, &AdminStub::ListUsers, v1::ListUsersRequest())
+        ->users(0)
+        .mechanisms_size();
+  };
+  EXPECT_EQ(set({1, 2}, "one password"), 2);
+  EXPECT_EQ(set({2}, "its successor"), 1);
+  EXPECT_EQ(set({1}, "a separate one"), 2);
+  EXPECT_EQ(set({2}, "another successor"), 2);
+}
+
 TEST_F(OperationChangesTest, AFailedChangeOfPasswordsDeletesNone) {
   const std::string salted(32, 's');
   const auto admin = Open("admin");

@@ -56,6 +56,16 @@ absl::Status CheckHasPasswords(const cluster::Node& node, const std::string& nam
   return absl::OkStatus();
 }
 
+// `cairn user set` stores one password for all mechanisms, with the same salt.
+bool HasOnePassword(const cluster::Node& node, const std::string& name) {
+  const auto view = node.metadata();
+  const auto& users = view->metadata.users.users;
+  const auto user = users.find(name);
+  if (user == users.end()) return false;
+  const auto& passwords = user->second.passwords;
+  return passwords.size() > 1 && passwords.begin()->second.salt == passwords.rbegin()->second.salt;
+}
+
 absl::StatusOr<cluster::Command> PlanPasswords(const Context& context, std::string name,
                                                absl::StatusOr<PasswordChange> change) {
   const bool only_deletes = change.ok() && change->passwords.empty() && !change->deleted.empty();
@@ -69,10 +79,12 @@ absl::StatusOr<cluster::Command> PlanPasswords(const Context& context, std::stri
   static_assert(std::size(security::kScramHashes) == 2);
   CAIRN_RETURN_IF_ERROR(CheckHasPasswords(context.node, name, change->deleted));
   if (only_deletes) return cluster::Command(cluster::DeleteUser{.name = std::move(name)});
-  return cluster::Command(
-      cluster::SetUser{.name = std::move(name),
-                       .passwords = std::move(change->passwords),
-                       .keeps_others = change->keeps_others && change->deleted.empty()});
+  // A replaced password must not live on with the other mechanism.
+  const bool keeps_others =
+      change->keeps_others && change->deleted.empty() && !HasOnePassword(context.node, name);
+  return cluster::Command(cluster::SetUser{.name = std::move(name),
+                                           .passwords = std::move(change->passwords),
+                                           .keeps_others = keeps_others});
 }
 
 // The change is stored all the same, so that copies of a cluster's state converge, and an operator

@@ -112,6 +112,14 @@ class WithdrawalTest(InitClusterTest):
         removal = ("acl", "remove", "allow", "shop", "read", "--topics")
         self.assertIn("User:shop may still read orders", self.cairn(*removal, "orders"))
         self.assertNotIn("warning", self.cairn(*removal, "ord*"))
+
+        for principal, topic, *host in (("shop", "in*", "--host", "10.2.0.0/16"), ("Group:staff", "notes")):
+            self.cairn("acl", "allow", principal, "read", "--topics", topic, *host)
+        self.cairn("acl", "allow", "shop", "read", "--topics", "invoices")
+        self.assertIn("may still read invoices", self.cairn(*removal, "invoices"))
+        for topic in ("invoices", "notes"):
+            self.assertIn("another --host or --principal", self.cairn("acl", "check", "shop", topic, "read", status=3))
+        self.assertNotIn("warning", self.cairn("acl", "check", "shop", "orders", "read", status=3))
         self.assertIn("a certificate or token with this name", self.cairn("user", "delete", "shop"))
 
     def test_a_key_is_not_removed_from_a_stopped_node(self):

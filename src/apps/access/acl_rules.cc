@@ -1,11 +1,14 @@
 #include "apps/access/acl_rules.h"
 
+#include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "base/items.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "env/host_port.h"
 
 namespace cairn::apps {
 namespace {
@@ -121,6 +124,31 @@ absl::StatusOr<PolicyAnswer> AskAcls(const AclsInfo& info, const security::Calle
   access.SetAcls(table);
   CAIRN_RETURN_IF_ERROR(AskAccess(access, caller, question, answer));
   return answer;
+}
+
+absl::StatusOr<std::string> FindOtherWayIn(const AclsInfo& info, const security::Principal& subject,
+                                           const AccessQuestion& question) {
+  const std::vector<std::string> own = AllPrincipalsOf(CallerNamed(subject));
+  std::set<std::string> hosts = {"0.0.0.0"};
+  std::set<std::string> further;
+  for (const Acl& acl : info.acls) {
+    const bool is_own = std::ranges::count(own, acl.principal) > 0;
+    if (acl.deny || (!is_own && acl.principal.starts_with("User:"))) continue;
+    if (!is_own) further.insert(acl.principal);
+    if (acl.host != "*") hosts.insert(acl.host.substr(0, acl.host.find('/')));
+  }
+
+  std::vector<security::Principal> others;
+  others.reserve(further.size());
+  for (const std::string& text : further) others.push_back(security::Principal::Literal(text));
+  for (const std::string& host : hosts) {
+    for (security::Caller caller : {CallerNamed(subject), CallerNamed(subject, others)}) {
+      caller.address = env::FormatHostPort(host, 1);
+      CAIRN_ASSIGN_OR_RETURN(const PolicyAnswer answer, AskAcls(info, caller, question));
+      if (answer.allowed) return "with another --host or --principal, it is " + answer.why;
+    }
+  }
+  return "";
 }
 
 }  // namespace cairn::apps

@@ -8,6 +8,7 @@
 #include "apps/access/policy_check.h"
 #include "cairn/tenants.h"
 #include "security/acl/acl_rule.h"
+#include "security/principal.h"
 
 namespace cairn::apps {
 
@@ -36,5 +37,10 @@ absl::StatusOr<std::vector<security::AclRule>> FromApi(const std::vector<Acl>& a
 // What a node with these rules decides. Errors: as FromApi.
 absl::StatusOr<PolicyAnswer> AskAcls(const AclsInfo& info, const security::Caller& caller,
                                      const AccessQuestion& question);
+
+// For a question that is denied to `subject`: a warning if a client of that name is allowed from
+// some address, or through a further principal such as a group. Otherwise "". Errors: as AskAcls.
+absl::StatusOr<std::string> FindOtherWayIn(const AclsInfo& info, const security::Principal& subject,
+                                           const AccessQuestion& question);
 
 }  // namespace cairn::apps

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iostream>
+#include <set>
 #include <span>
 
 #include "apps/access/acl_rules.h"
@@ -26,14 +27,13 @@ std::vector<AclOperation> OperationsOf(const AclRule& rule) {
 
 // "" if nothing allows what `rule` names.
 std::string FindOtherPermission(const AclsInfo& acls, const security::AclEnforcer& enforcer,
-                                const AclRule& rule) {
+                                const AclRule& rule, const std::string& host) {
   if (std::ranges::count(acls.super_users, rule.principal) > 0) {
     return base::StrCat(rule.principal, " is a super user, to whom no rule applies");
   }
 
   const std::vector<std::string> principals =
       AllPrincipalsOf(security::CallerNamed(security::Principal::Literal(rule.principal)));
-  const std::string host = rule.host == "*" ? "0.0.0.0" : rule.host.substr(0, rule.host.find('/'));
   for (const AclOperation operation : OperationsOf(rule)) {
     std::string why;
     const security::AclRequest request{.principals = principals,
@@ -63,8 +63,16 @@ absl::StatusOr<std::string> FindRemainingAccess(Admin& admin,
   enforcer.Set(table);
 
   for (const AclRule& rule : withdrawn) {
-    std::string permission = FindOtherPermission(acls, enforcer, rule);
-    if (!permission.empty()) return permission;
+    std::set<std::string> ranges = {rule.host};
+    for (const AclRule& other : stored) {
+      const bool applies = other.principal == rule.principal || other.principal == "User:*";
+      if (rule.host == "*" && applies) ranges.insert(other.host);
+    }
+    for (const std::string& range : ranges) {
+      const std::string host = range == "*" ? "0.0.0.0" : range.substr(0, range.find('/'));
+      std::string permission = FindOtherPermission(acls, enforcer, rule, host);
+      if (!permission.empty()) return permission;
+    }
   }
   return "";
 }

@@ -103,7 +103,13 @@ absl::StatusOr<PolicyAnswer> Decide(const AclFlags& flags) {
       others.push_back(security::Principal::Parse(typed));
     security::Caller caller = CallerNamed(security::Principal::Parse(flags.subject), others);
     caller.address = env::FormatHostPort(flags.host, 1);
-    return AskAcls(acls, caller, question);
+    CAIRN_ASSIGN_OR_RETURN(PolicyAnswer answer, AskAcls(acls, caller, question));
+    const bool names_client = flags.host != AclFlags().host || !others.empty();
+    if (answer.allowed || names_client || !answer.warning.empty()) return answer;
+
+    CAIRN_ASSIGN_OR_RETURN(
+        answer.warning, FindOtherWayIn(acls, security::Principal::Parse(flags.subject), question));
+    return answer;
   }
   CAIRN_ASSIGN_OR_RETURN(const PolicyTexts texts, FindTexts(admin));
   return AskPolicy(texts, flags.subject, question);

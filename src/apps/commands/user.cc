@@ -80,9 +80,8 @@ absl::Status SetPassword(Admin& admin, const UserFlags& flags) {
     std::cerr << "warning: the password begins or ends with a space, which is part of it\n";
   }
   std::vector<PasswordRecord> records;
-  for (const security::ScramHash hash : security::kScramHashes) {
-    records.push_back(
-        ToClientRecord(hash, security::NewRecord(hash, password, env::SystemRandom())));
+  for (const auto& [hash, record] : security::NewRecords(password, env::SystemRandom())) {
+    records.push_back(ToClientRecord(hash, record));
   }
   CAIRN_ASSIGN_OR_RETURN(const auto current, WithCurrentSalts(admin, flags.name, password));
   return admin.SetUser(flags.name, records, current);

@@ -123,6 +123,16 @@ PasswordRecord NewRecord(ScramHash hash, std::string_view password, env::Random&
   return RecordOf(hash, salted, std::move(salt), kPasswordIterations);
 }
 
+std::map<ScramHash, PasswordRecord> NewRecords(std::string_view password, env::Random& random) {
+  const std::string salt = RandomBytes(random, kSaltBytes);
+  std::map<ScramHash, PasswordRecord> records;
+  for (const ScramHash hash : kScramHashes) {
+    const std::string salted = SaltPassword(hash, password, salt, kPasswordIterations);
+    records.emplace(hash, RecordOf(hash, salted, salt, kPasswordIterations));
+  }
+  return records;
+}
+
 bool HaveSameKeys(const PasswordRecord& a, const PasswordRecord& b) {
   return a.iterations == b.iterations && a.salt == b.salt && AreEqual(a.stored_key, b.stored_key) &&
          AreEqual(a.server_key, b.server_key);

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -63,6 +64,8 @@ PasswordRecord RecordOf(ScramHash hash, std::string_view salted_password, std::s
                         int32_t iterations);
 // With a new salt and kPasswordIterations. Takes milliseconds.
 PasswordRecord NewRecord(ScramHash hash, std::string_view password, env::Random& random);
+// The same for all mechanisms. Their common salt shows that they stand for one password.
+std::map<ScramHash, PasswordRecord> NewRecords(std::string_view password, env::Random& random);
 
 // True if the records differ at most in the time at which they were set.
 bool HaveSameKeys(const PasswordRecord& a, const PasswordRecord& b);
