@@ -25,6 +25,13 @@ groups:
           summary: "The mirror {{ $labels.instance }} has not copied all group offsets for five minutes"
           runbook: docs/ops/mirror.md#monitoring
 
+      - alert: CairnMirrorAccessLag
+        expr: cairn_mirror_access_lag_seconds > 300
+        labels: { severity: warning }
+        annotations:
+          summary: "The mirror {{ $labels.instance }} has not copied users, ACLs and quotas for five minutes"
+          runbook: docs/ops/mirror.md#monitoring
+
       - alert: CairnMirrorStopped
         expr: cairn_mirror_stopped == 1
         for: 1m

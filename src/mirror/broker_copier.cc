@@ -284,7 +284,7 @@ void BrokerCopier::AnnounceRecords(const std::vector<Cursor*>& cursors,
   const std::set<std::string> held = dependencies_.before_records();
   for (size_t i = 0; i < cursors.size(); ++i) {
     if (held.contains(cursors[i]->of.route.topic)) {
-      fetched[i] = absl::UnavailableError("its new records wait for a check of the topic");
+      fetched[i] = Waiting("its new records wait for a check of the topic");
     }
     if (fetched[i].ok()) cursors[i]->announced_end = fetched[i]->high_watermark;
   }

@@ -24,11 +24,12 @@ std::string OnlyIn(Side side) {
 }
 
 // Returns "" if the records are equal.
-std::string_view DifferentField(const log::RecordView& a, const log::RecordView& b) {
+std::string_view DifferentField(const log::RecordView& a, const log::RecordView& b,
+                                bool has_own_time) {
   if (a.key != b.key) return "the keys differ";
   if (a.value != b.value) return "the values differ";
   if (a.headers != b.headers) return "the headers differ";
-  return a.timestamp_ms != b.timestamp_ms ? "the timestamps differ" : "";
+  return a.timestamp_ms != b.timestamp_ms && !has_own_time ? "the timestamps differ" : "";
 }
 
 // The offset of each key's last value on both sides.
@@ -117,7 +118,10 @@ absl::StatusOr<Comparison> CompareLogs(const ComparedLog& source, const Compared
         last_values.Add(side, cursors[side]);
     }
     if (at_offset[kSourceSide] && at_offset[kMirrorSide]) {
-      const std::string_view field = DifferentField(cursors[0].record(), cursors[1].record());
+      const bool has_own_time =
+          offset >= mirror.copied_from && cursors[kSourceSide].has_append_time();
+      const std::string_view field =
+          DifferentField(cursors[0].record(), cursors[1].record(), has_own_time);
       if (!field.empty()) result.difference = Difference{offset, std::string(field)};
       if (field.empty()) ++result.records;
     } else if (equality == Equality::kAllRecords) {
@@ -148,9 +152,12 @@ absl::StatusOr<Comparison> ComparePartition(const Context& context, KafkaClient&
 absl::StatusOr<Comparison> CompareWithMirror(const Context& context, const ComparedLog& source,
                                              const broker::TopicInfo& topic, int32_t partition,
                                              const std::function<void(uint64_t)>& on_progress) {
-  const ComparedLog mirror{.read = TargetReader(context.target, topic, partition), .range = [&] {
-                             return context.target.Ranges(topic)[static_cast<size_t>(partition)];
-                           }};
+  const auto index = static_cast<size_t>(partition);
+  ComparedLog mirror{.read = TargetReader(context.target, topic, partition),
+                     .range = [&] { return context.target.Ranges(topic)[index]; }};
+  if (const auto& mark = topic.settings.mirror; mark && mark->is_promoted()) {
+    mirror.copied_from = index < mark->promoted_ends.size() ? mark->promoted_ends[index] : 0;
+  }
   return CompareLogs(
       source, mirror,
       broker::IsCompacted(topic.settings) ? Equality::kLastValues : Equality::kAllRecords,

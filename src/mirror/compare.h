@@ -17,6 +17,8 @@ struct ComparedLog {
   RecordCursor::ChunkReader read;
   // Returns the offsets that can be read at present.
   std::function<absl::StatusOr<Range>()> range;
+  // Its records from here on were copied to the other log, which may have set its own timestamps.
+  uint64_t copied_from = UINT64_MAX;
 };
 
 struct Difference {

@@ -72,6 +72,10 @@ absl::Status KafkaError(int16_t code, std::string_view action) {
   return SourceError(StatusCode::kFailedPrecondition, base::StrCat(failure, "Kafka error ", code));
 }
 
+absl::Status Waiting(std::string_view why) {
+  return base::MakeError(StatusCode::kUnavailable, why, "MIRROR_WAITING");
+}
+
 absl::Status Stopped(std::string_view why) {
   return base::MakeError(StatusCode::kFailedPrecondition, why, kStoppedReason,
                          {{"state", "stopped"}});

@@ -15,6 +15,9 @@ absl::Status SourceError(absl::StatusCode code, std::string_view message);
 // The same for a Kafka error code, which is not 0. `action` completes "cannot ... at the source".
 absl::Status KafkaError(int16_t code, std::string_view action);
 
+// Both clusters respond, but the step must wait. Its reason is MIRROR_WAITING.
+absl::Status Waiting(std::string_view why);
+
 // A topic or partition cannot be mirrored until an operator acts. Its reason is MIRROR_STOPPED.
 absl::Status Stopped(std::string_view why);
 // The same, because the mirror holds something that the source does not.

@@ -38,6 +38,7 @@ absl::Status GroupFollower::Run(MirrorEpochs epochs) {
   CAIRN_RETURN_IF_ERROR(AwaitCopy(ends));
   const GroupReport report = sync_.Store(snapshot, UpTo(std::move(ends)));
   for (const std::string& line : sync_.Remarks(report)) notes_.Once(line);
+  conflict_ = sync_.CheckNoConflict(report);
   if (report.status.ok() && report.differences.empty()) {
     settled_ = std::move(snapshot);
     settled_ms_ = context_.NowMs();
@@ -71,8 +72,7 @@ absl::Status GroupFollower::AwaitCopy(std::map<Place, uint64_t> ends) const {
       if (!why.ok()) return false;
       why = About(base::StrCat("the group offsets wait until ", place.first, "/", place.second,
                                " is copied up to offset ", end),
-                  copied.ok() ? absl::UnavailableError("an open transaction may hold it back")
-                              : copied.status());
+                  copied.ok() ? Waiting("an open transaction may hold it back") : copied.status());
       return false;
     });
     if (std::exchange(last_left, left) != left) moved_ms = context_.NowMs();

@@ -31,6 +31,8 @@ class GroupFollower {
   // Reads the offsets, waits until all records that the source has now are copied, and stores the
   // offsets. Errors: also UNAVAILABLE if that copy does not advance within the timeout.
   absl::Status Run(MirrorEpochs epochs);
+  // As GroupSync::CheckNoConflict, for the last run that has stored offsets.
+  const absl::Status& conflict() const { return conflict_; }
 
  private:
   absl::StatusOr<std::map<Place, uint64_t>> ReadEnds();
@@ -46,6 +48,7 @@ class GroupFollower {
   GroupSync sync_;
   GroupSnapshot settled_;  // the last snapshot that needed no change
   int64_t settled_ms_ = 0;
+  absl::Status conflict_;
 };
 
 }  // namespace cairn::mirror

@@ -133,7 +133,7 @@ MirrorEpochs EpochsOf(const std::vector<broker::TopicInfo>& topics) {
 GroupSync::Locate UpTo(std::map<Place, uint64_t> ends) {
   return [all = std::move(ends)](const Place& place, uint64_t offset) -> absl::StatusOr<uint64_t> {
     if (const auto end = all.find(place); end != all.end()) return std::min(offset, end->second);
-    return absl::UnavailableError(base::StrCat(place.first, "/", place.second, " is not copied"));
+    return Waiting(base::StrCat(place.first, "/", place.second, " is not copied"));
   };
 }
 
@@ -421,9 +421,16 @@ std::string GroupSync::Describe(const GroupDifference& difference) const {
   if (difference.state == GroupState::kHasMembers) {
     line += ", where it has members; stop them, or wait until their sessions expire";
   } else if (difference.state == GroupState::kMoved) {
-    line += ", where it has committed, too; to follow the source again, delete the group here";
+    line +=
+        ", where it has committed, too; to follow the source again, delete the group here, and "
+        "otherwise delete it at the source";
   }
   return line;
+}
+
+absl::Status GroupSync::CheckNoConflict(const GroupReport& report) const {
+  const auto conflict = std::ranges::find_if(report.differences, &GroupDifference::is_conflict);
+  return conflict == report.differences.end() ? absl::OkStatus() : Stopped(Describe(*conflict));
 }
 
 std::set<std::string> GroupSync::Remarks(const GroupReport& report) const {

@@ -55,6 +55,8 @@ struct GroupDifference {
   State state = State::kNotCopied;
 
   bool is_behind() const { return !present || *present < wanted; }
+  // The group has committed in both clusters, and would repeat records at the destination.
+  bool is_conflict() const { return state == State::kMoved && is_behind(); }
 };
 
 struct GroupReport {
@@ -87,6 +89,8 @@ class GroupSync {
 
   // One line for the operator, which begins with the group.
   std::string Describe(const GroupDifference& difference) const;
+  // Errors: MIRROR_STOPPED for the first conflict.
+  absl::Status CheckNoConflict(const GroupReport& report) const;
   // The lines that a log needs: offsets that were lowered, and groups that are left alone.
   std::set<std::string> Remarks(const GroupReport& report) const;
 

@@ -137,7 +137,7 @@ absl::Status Mirror::SyncOnce() {
   GroupFollower groups = NewGroupFollower(PendingCommits::kReject);
   CAIRN_RETURN_IF_ERROR(context_.Retry([&] { return SyncGroups(groups); }));
   Trim(trims);
-  return absl::OkStatus();
+  return groups.conflict();
 }
 
 GroupFollower Mirror::NewGroupFollower(PendingCommits pending) {
@@ -159,11 +159,11 @@ absl::StatusOr<std::optional<uint64_t>> Mirror::CopiedEnd(const Place& place) {
   }
   if (state == topics_.end() || index >= state->second.partitions.size()) {
     has_new_topic_ = is_stale_ = true;
-    return absl::UnavailableError("the mirror does not have the partition yet");
+    return Waiting("the mirror does not have the partition yet");
   }
   const PartitionProgress::Values progress = state->second.partitions[index]->Get();
   CAIRN_RETURN_IF_ERROR(progress.stopped);
-  if (!progress.is_known) return absl::UnavailableError("the partition could not be checked yet");
+  if (!progress.is_known) return Waiting("the partition could not be checked yet");
   return progress.copied_end;
 }
 

@@ -1,6 +1,7 @@
 #include "mirror/mirrored_configs.h"
 
 #include <string_view>
+#include <utility>
 
 #include "base/strings.h"
 #include "broker/batch_rules.h"
@@ -12,6 +13,15 @@
 
 namespace cairn::mirror {
 namespace {
+
+constexpr std::string_view kTopicNameStrategy =
+    "io.confluent.kafka.serializers.subject.TopicNameStrategy";
+// cairn lists these only while they are set. Each has the value that has the same effect as none.
+constexpr std::pair<std::string_view, std::string_view> kUnlistedDefaults[] = {
+    {"confluent.key.schema.validation", "false"},
+    {"confluent.value.schema.validation", "false"},
+    {"confluent.key.subject.name.strategy", kTopicNameStrategy},
+    {"confluent.value.subject.name.strategy", kTopicNameStrategy}};
 
 bool BelongsToCluster(std::string_view name) {
   return name == broker::kMinInsyncReplicas || name == broker::kRestoreHoldConfig ||
@@ -38,6 +48,10 @@ MirroredConfigs SelectConfigs(const Configs& source, Retention retention) {
       result.configs[name] = base::Trim(value);
     }
   }
+  const bool is_cairn = source.contains(std::string(broker::kRecordLimit));
+  if (is_cairn) {
+    for (const auto& [name, value] : kUnlistedDefaults) result.configs.emplace(name, value);
+  }
   if (retention == Retention::kKeepAll) {
     result.configs["retention.ms"] = result.configs["retention.bytes"] = "-1";
   }
@@ -49,6 +63,11 @@ Configs MissingConfigs(const Configs& wanted, const broker::TopicInfo& topic) {
   for (const broker::TopicConfig& present : broker::ConfigsOf(topic, {})) {
     const auto found = missing.find(present.name);
     if (found != missing.end() && found->second == present.value) missing.erase(found);
+  }
+  for (const auto& [name, value] : kUnlistedDefaults) {
+    const auto found = missing.find(std::string(name));
+    const bool is_default = found != missing.end() && found->second == value;
+    if (is_default && !topic.settings.kept.contains(found->first)) missing.erase(found);
   }
   // A new batch limit would also change the record limit, unless that is given with it.
   const auto limit = missing.find(std::string(broker::kRecordLimit));

@@ -102,6 +102,7 @@ Omissions FindOmissions(const Inventory& inventory, const TopicSelection& select
   const std::string_view advice =
       goes_back ? "; add it to `cairn mirror back`, and if it is new, create it at the source"
                 : "; add it to `cairn mirror run`";
+  if (!goes_back) found.warnings = selection.FindUnusedPrefixes(inventory.source_topics);
   auto moving = MovingGroups(inventory, selection);
   std::set<std::string> unselected;
   for (const std::string& topic : inventory.source_topics) {
@@ -129,9 +130,10 @@ Omissions FindOmissions(const Inventory& inventory, const TopicSelection& select
   const std::string schemas(broker::kSchemasTopic);
   if (goes_back && inventory.source_topics.contains(schemas) &&
       !inventory.mirror_topics.contains(schemas) && !selection.Matches(schemas)) {
-    found.warnings.push_back(base::StrCat(schemas, ": is not ", copied,
-                                          ", and records with schema IDs are unreadable without it",
-                                          advice));
+    found.warnings.push_back(base::StrCat(
+        schemas, ": is not ", copied,
+        ", and records with schema IDs are unreadable without it; add it to `cairn mirror back` if "
+        "it was mirrored, and otherwise import the new schemas at the source with their IDs"));
   }
   if (!unselected.empty())
     found.warnings.push_back(base::StrCat("these topics ", goes_back ? "" : "of the source ",

@@ -24,7 +24,7 @@ namespace {
 using EndOffsets = std::map<std::string, std::vector<uint64_t>>;
 
 absl::Status NotYet(std::string_view subject, std::string_view why) {
-  return absl::UnavailableError(base::StrCat(subject, ": ", why));
+  return Waiting(base::StrCat(subject, ": ", why));
 }
 
 absl::StatusOr<EndOffsets> ReadMirrorEnds(const Context& context,
@@ -156,12 +156,13 @@ class CutOver {
     CAIRN_RETURN_IF_ERROR(CheckUnreadRecords(snapshot));
     const GroupReport report = sync.Store(snapshot, locate);
     CAIRN_RETURN_IF_ERROR(report.status);
+    CAIRN_RETURN_IF_ERROR(sync.CheckNoConflict(report));
     warnings_.merge(sync.Remarks(report));
     // Members that have never committed here may be left over from a site that failed.
     const auto settled = [&](const GroupReport& of, GroupDifference::State blocking) {
       for (const GroupDifference& one : of.differences) {
         if (one.state == blocking && snapshot.epochs.at(one.place.first) != 0) {
-          return absl::UnavailableError(sync.Describe(one));
+          return Waiting(sync.Describe(one));
         }
       }
       return of.status;
@@ -281,7 +282,49 @@ absl::StatusOr<bool> HasReadOnlyTopics(const Context& context,
   });
 }
 
+absl::Status CheckEarlierPromotions(const Context& context,
+                                    const std::vector<broker::TopicInfo>& topics, bool has_others) {
+  absl::StatusOr<std::vector<std::string>> outdated;
+  CAIRN_RETURN_IF_ERROR(
+      context.Retry([&] { return (outdated = FindOutdatedPromotions(context, topics)).status(); }));
+  if (!outdated->empty() && !has_others)
+    return Stopped("nothing was promoted: " + outdated->front());
+
+  for (const std::string& line : *outdated) context.note("warning: " + line);
+  return absl::OkStatus();
+}
+
 }  // namespace
+
+absl::StatusOr<std::vector<std::string>> FindOutdatedPromotions(
+    const Context& context, const std::vector<broker::TopicInfo>& topics) {
+  std::vector<broker::TopicInfo> promoted = topics;
+  std::erase_if(promoted, [](const auto& topic) { return !topic.settings.mirror->is_promoted(); });
+  std::vector<std::string> lines;
+  if (promoted.empty()) return lines;
+
+  KafkaClient kafka(context.source);
+  CAIRN_ASSIGN_OR_RETURN(const SourceMetadata metadata, ReadMetadata(kafka, NamesOf(promoted)));
+  for (const broker::TopicInfo& topic : promoted) {
+    const auto source = FindSourceTopic(metadata, topic);
+    if (IsStopped(source.status())) continue;  // the source has deleted it
+    CAIRN_RETURN_IF_ERROR(About(topic.name, source.status()));
+
+    // This cluster is read last, because it may be the origin of the source's records.
+    const auto there = ReadSourceRanges(kafka, **source);
+    const auto here = context.target.Ranges(topic);
+    for (size_t i = 0; i < std::min(there.size(), here.size()); ++i) {
+      CAIRN_RETURN_IF_ERROR(About(topic.name, there[i].status()));
+      CAIRN_RETURN_IF_ERROR(About(topic.name, here[i].status()));
+      if (there[i]->end <= here[i]->end) continue;
+      lines.push_back(base::StrCat(topic.name, "/", i, ": was promoted earlier and ends at offset ",
+                                   here[i]->end, ", but the source at ", there[i]->end,
+                                   "; `cairn mirror run --adopt --once` copies the rest"));
+      break;
+    }
+  }
+  return lines;
+}
 
 absl::StatusOr<std::vector<broker::TopicInfo>> Promote(const Context& context,
                                                        std::vector<broker::TopicInfo> topics,
@@ -292,8 +335,9 @@ absl::StatusOr<std::vector<broker::TopicInfo>> Promote(const Context& context,
   if (options.force) {
     CAIRN_RETURN_IF_ERROR(
         context.Retry([&] { return (ends = ReadMirrorEnds(context, waiting)).status(); }));
-  } else if (!waiting.empty()) {
-    ends = CutOver(context, waiting, options.quiet_ms).Await();
+  } else {
+    CAIRN_RETURN_IF_ERROR(CheckEarlierPromotions(context, topics, !waiting.empty()));
+    if (!waiting.empty()) ends = CutOver(context, waiting, options.quiet_ms).Await();
   }
   CAIRN_RETURN_IF_ERROR(ends.status());
   // Records that are still being mirrored may need newer schemas.

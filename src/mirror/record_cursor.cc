@@ -43,7 +43,8 @@ absl::StatusOr<bool> RecordCursor::Next() {
       records_.reset();
       continue;
     }
-    if (stored.batch.append_time) record_.timestamp_ms = stored.batch.max_timestamp_ms;
+    has_append_time_ = stored.batch.append_time;
+    if (has_append_time_) record_.timestamp_ms = stored.batch.max_timestamp_ms;
     offset_ = stored.base_offset + records_->offset_delta();
     if (offset_ >= range_.start) return offset_ < range_.end;
   }

@@ -35,6 +35,8 @@ class RecordCursor {
   // These describe the current record, and are valid until the next call of Next.
   uint64_t offset() const { return offset_; }
   const log::RecordView& record() const { return record_; }
+  // Whether the broker has set the timestamp of the record.
+  bool has_append_time() const { return has_append_time_; }
 
  private:
   absl::StatusOr<bool> NextBatch();
@@ -47,6 +49,7 @@ class RecordCursor {
   std::optional<log::RecordsReader> records_;  // of plain_
   uint64_t offset_ = 0;
   log::RecordView record_;
+  bool has_append_time_ = false;
 };
 
 // The arguments outlive the readers. The source reader must be used only below the source's last

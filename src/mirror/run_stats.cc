@@ -47,7 +47,10 @@ std::string MetricsText(const RunStats& stats) {
       "cairn_mirror_connected ", stats.clusters_reachable ? 1 : 0, "\n",
       MetricHeader("cairn_mirror_groups_lag_seconds",
                    "Time since the offsets of all consumer groups were last copied"),
-      "cairn_mirror_groups_lag_seconds ", SecondsText(stats.groups_lag_ms), "\n");
+      "cairn_mirror_groups_lag_seconds ", SecondsText(stats.groups_lag_ms), "\n",
+      MetricHeader("cairn_mirror_access_lag_seconds",
+                   "Time for which users, ACLs and quotas could not be copied"),
+      "cairn_mirror_access_lag_seconds ", SecondsText(stats.access_lag_ms), "\n");
   for (const TopicMetric& metric : kTopicMetrics) {
     text += MetricHeader(metric.name, metric.help);
     for (const TopicStats& topic : stats.topics) {

@@ -28,6 +28,7 @@ struct TopicStats {
 struct RunStats {
   bool clusters_reachable = false;  // at the last refresh of the topics
   int64_t groups_lag_ms = 0;        // since the offsets of all groups were last copied
+  int64_t access_lag_ms = 0;        // since users, ACLs and quotas have been due to be copied
   std::vector<TopicStats> topics;
 };
 

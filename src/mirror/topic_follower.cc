@@ -49,6 +49,10 @@ absl::Status CheckAdoptable(const Context& context, KafkaClient& kafka, const Ro
   if (tail->last_timestamp_ms && tail->source.start >= tail->mirror.end) {
     return CannotAdopt(route, "the source has deleted the records to compare it with");
   }
+  if (!tail->last_timestamp_ms && tail->source.start < tail->mirror.start) {
+    return CannotAdopt(route,
+                       "it has no record left to compare, and would skip records of the source");
+  }
   // The source may have compacted the last record away.
   if (!broker::IsCompacted(topic.settings)) return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(const Comparison comparison,
@@ -86,9 +90,14 @@ std::vector<std::string> TopicFollower::SelectNames(const SourceMetadata& metada
     if (has_this_source && mirror->is_promoted() && !options_.adopt) {
       names.erase(name);
       ignored_.insert(name);
-      notes_.Once(base::StrCat(name, ": is promoted, and no longer mirrored"));
+      notes_.Once(base::StrCat(
+          name, ": is promoted, and no longer mirrored; --adopt --once mirrors it again"));
     }
   }
+  std::set<std::string> visible;
+  for (const auto& [name, source] : metadata.topics) visible.insert(name);
+  for (const std::string& line : options_.topics.FindUnusedPrefixes(visible))
+    notes_.Once("warning: " + line);
   return {names.begin(), names.end()};
 }
 

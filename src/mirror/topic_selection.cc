@@ -24,6 +24,19 @@ std::vector<std::string> TopicSelection::names() const {
   return names;
 }
 
+std::vector<std::string> TopicSelection::FindUnusedPrefixes(
+    const std::set<std::string>& topics) const {
+  std::vector<std::string> lines;
+  for (const std::string& pattern : patterns_) {
+    if (pattern.size() < 2 || !pattern.ends_with('*')) continue;
+    const std::string prefix = pattern.substr(0, pattern.size() - 1);
+    const auto first = topics.lower_bound(prefix);
+    if (first != topics.end() && first->starts_with(prefix)) continue;
+    lines.push_back(pattern + ": matches no topic that this user may describe at the source");
+  }
+  return lines;
+}
+
 std::vector<std::string> TopicSelection::metadata_request() const {
   return names().size() == patterns_.size() ? patterns_ : std::vector<std::string>();
 }

@@ -1,6 +1,7 @@
 // Which topics a command works on, and whether a mirror topic still belongs to its source.
 #pragma once
 
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -22,6 +23,8 @@ class TopicSelection {
   bool Matches(std::string_view topic) const;
   // The patterns without a '*'.
   std::vector<std::string> names() const;
+  // A warning for each prefix that matches none of `topics`, which may be hidden by ACLs.
+  std::vector<std::string> FindUnusedPrefixes(const std::set<std::string>& topics) const;
   // It was given no pattern.
   bool is_implicit() const { return patterns_.empty(); }
   // The argument for ReadMetadata: the names, or none if there are prefixes, too.

@@ -305,7 +305,7 @@ class Verifier {
     for (const std::string& line : report.other_settings) result_.differences.push_back(line);
     for (const GroupDifference& one : report.differences) {
       // A group that has moved here is ahead of the source.
-      if (one.state != GroupDifference::State::kMoved || one.is_behind()) {
+      if (one.state != GroupDifference::State::kMoved || one.is_conflict()) {
         result_.differences.push_back(sync.Describe(one));
       }
     }

@@ -10,6 +10,7 @@ tests:
       - { series: 'cairn_mirror_lost_offsets_total{topic="stuck"}', values: "15x130" }
       - { series: 'cairn_mirror_lost_offsets_total{topic="recovers"}', values: "0x130" }
       - { series: 'cairn_mirror_groups_lag_seconds{instance="a"}', values: "0+60x10" }
+      - { series: 'cairn_mirror_access_lag_seconds{instance="a"}', values: "0+60x10" }
       - { series: 'up{job="cairn-mirror", instance="a"}', values: "1 1 0x8" }
     promql_expr_test:
       - expr: count(ALERTS{alertstate="firing"}) by (alertname, topic)
@@ -19,6 +20,7 @@ tests:
       - expr: count(ALERTS{alertstate="firing"}) by (alertname, topic)
         eval_time: 9m
         exp_samples:
+          - { labels: '{alertname="CairnMirrorAccessLag"}', value: 1 }
           - { labels: '{alertname="CairnMirrorDown"}', value: 1 }
           - { labels: '{alertname="CairnMirrorGroupsLag"}', value: 1 }
           - { labels: '{alertname="CairnMirrorLag", topic="stuck"}', value: 1 }

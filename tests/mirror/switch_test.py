@@ -135,12 +135,77 @@ class SwitchTest(unittest.TestCase):
         self.assertIn("has committed here", self.west.attempt(*self.once).stderr)
         self.west.run("mirror", "verify", self.topic)
         commit(self.east, self.topic, self.topic, 9)
-        self.west.run(*self.once)
+        for command in (self.once, self.promote, ("mirror", "verify", self.topic)):
+            self.west.fails(*command, saying="delete the group here")
         self.assertEqual(self.offset(self.west), 5)
-        self.west.fails("mirror", "verify", self.topic, saying="delete the group here")
         self.west.call_until_ok("cairn.v1.Groups/DeleteGroup", {"group": self.topic})
         self.west.run(*self.once)
         self.assertEqual(self.offset(self.west), 9)
+
+    def test_a_second_move_after_a_rollback_needs_the_new_records(self):
+        self.move()
+        self.west.run(*self.promote)
+        produce(self.east, self.topic, 10, 15)
+        self.assertIn("was promoted earlier", self.west.attempt("mirror", "status", self.topic).stderr)
+        self.west.fails(*self.promote, saying="--adopt --once")
+        self.west.run(*self.once, "--adopt")
+        self.west.run(*self.promote)
+        self.assertEqual(self.west.ends(self.topic), [15])
+
+    def test_adoption_refuses_an_emptied_partition_that_was_ahead_of_the_promotion(self):
+        self.west.run(*self.once)
+        produce(self.east, self.topic, 10, 15)
+        self.west.run(*self.promote, "--force")
+        produce(self.west, self.topic, 100, 108)
+        self.east.run("topic", "delete-records", self.topic, "--before", "15")
+        self.east.fails(*self.adopt, saying="no record left to compare")
+
+    def test_a_config_that_is_deleted_at_the_source_has_no_effect_at_the_mirror(self):
+        config = "confluent.value.schema.validation"
+        self.east.run("topic", "alter", self.topic, "--config", f"{config}=true")
+        self.west.run(*self.once)
+        self.east.run("topic", "alter", self.topic, "--delete-config", config)
+        self.west.fails("mirror", "verify", self.topic, saying=config)
+        self.west.run(*self.promote)
+        produce(self.west, self.topic, 10, 11)
+
+    def test_a_prefix_without_topics_is_named(self):
+        for command in (self.once, ("mirror", "verify", self.topic), self.promote):
+            self.assertIn("hidden-*: matches no topic", self.west.attempt(*command, "hidden-*").stderr)
+
+    def test_a_worker_moves_and_returns_with_the_offsets_of_its_unpromoted_input(self):
+        group, output = self.topic, "out-" + self.topic
+        self.east.run("topic", "create", output)
+        self.west.run(*self.once, output)
+        commit(self.east, group, self.topic, 3)
+        promoted = self.west.attempt("mirror", "promote", output, "--quiet-ms", "0")
+        self.assertRegex(promoted.stderr, f"group {group}: has reached offset 3 .* `cairn mirror run --once`")
+
+        self.west.run(*self.once)
+        self.west.run("consume", self.topic, "--group", group, "-n", "4")
+        back = ("mirror", "back", "--once", output)
+        self.assertRegex(self.west.attempt(*back).stderr, f"group {group}: has reached offset 7 .* add that topic")
+        self.west.run(*back, self.topic)
+        self.assertEqual(self.offset(self.east), 7)
+
+        commit(self.east, group, self.topic, 8)
+        self.west.run(*self.once)
+        self.west.run("consume", self.topic, "--group", group, "-n", "1")
+        commit(self.east, group, self.topic, 10)
+        self.west.run(*self.back)
+        self.assertEqual((self.offset(self.west), self.offset(self.east)), (9, 10))
+
+    def test_a_site_does_not_adopt_from_its_own_mirror(self):
+        self.west.run(*self.once)
+        self.east.fails(*self.adopt, saying="read-only mirror of this cluster")
+        produce(self.east, self.topic, 10, 11)
+
+    def test_verify_accepts_the_append_times_of_records_that_went_back(self):
+        self.east.run("topic", "alter", self.topic, "--config", "message.timestamp.type=LogAppendTime")
+        self.move()
+        produce(self.west, self.topic, 10, 15)
+        self.west.run(*self.back)
+        self.west.run("mirror", "verify", self.topic)
 
     def test_a_copy_replaces_only_the_offset_that_it_has_read(self):
         self.west.run(*self.once)
@@ -167,6 +232,9 @@ class SwitchTest(unittest.TestCase):
         self.west.run(*self.promote, "--force")
         produce(self.west, self.topic, 0, 20)
         self.west.fails("mirror", "verify", self.topic, saying="offsets 10 to 15 were never copied")
+        saved = self.east.attempt("consume", self.topic, "--from", "10")
+        self.assertEqual(saved.stdout, "")
+        self.assertIn("open transaction at offset 10", saved.stderr)
         transaction.end(commits=False)
 
     def test_a_late_marker_is_acknowledged_and_not_written(self):

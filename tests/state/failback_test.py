@@ -116,6 +116,16 @@ class ScopeTest(SitesTest):
         self.west.run(*ONCE, *self.from_east)
         self.west.run(*PROMOTE, *self.from_east)
 
+    def test_verify_fails_while_one_promoted_topic_keeps_revocations_from_the_standby(self):
+        fill(self.east, "drill")
+        self.west.run(*ONCE, *self.from_east, *ALL_ACCESS)
+        self.west.run("mirror", "promote", "drill", "--force")
+        self.east.run("user", "delete", "leaver")
+        self.west.run(*ONCE, *self.from_east)
+        self.west.fails("mirror", "verify", "*", *self.from_east, saying="DIFFERENT .* drill is writable here")
+        self.west.run(*ONCE, "--adopt", *self.from_east)
+        self.assertNotIn("leaver", self.west.run("user", "list"))
+
     def test_an_active_site_keeps_its_rules_when_it_adopts_one_topic(self):
         fill(self.east, "trial")
         self.fail_over(*ALL_ACCESS)

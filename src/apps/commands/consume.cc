@@ -200,6 +200,12 @@ absl::Status ReadInTurn(PartitionsReader& reader, ConsumerOptions options,
     client::LogRange& range = starts[i].range;
     if (options.stop_at_end) {
       CAIRN_ASSIGN_OR_RETURN(range, ranges.Of(options.partition, client::RangeUse::kReadLimit));
+      if (range.is_valid && range.high_watermark < range.end) {
+        std::cerr << base::StrCat(
+            "note: partition ", options.partition, " has an open transaction at offset ",
+            range.high_watermark,
+            ", so the records from there on are not printed; see --isolation\n");
+      }
       if (!options.linearizable && range.HasNothingFrom(options.start)) continue;
     }
     CAIRN_RETURN_IF_ERROR(reader.Read(partitions[i], options, std::move(range)));

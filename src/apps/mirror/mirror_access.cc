@@ -73,6 +73,11 @@ std::vector<std::string> FindOtherPasswords(const state::ClusterState& source,
   return lines;
 }
 
+std::string SuspensionText(const StoredScope& stored) {
+  return base::StrCat("access rules are not copied, because ", stored.active_topic,
+                      " is writable here; at a standby, delete that topic or adopt it again");
+}
+
 AccessFindings CompareAccess(const state::StateReading& source, const state::StateReading& here,
                              const StoredScope& stored) {
   AccessFindings found;
@@ -154,6 +159,20 @@ absl::StatusOr<StoredScope> MirrorAccess::ReadScope() {
   return stored;
 }
 
+absl::Status MirrorAccess::CheckSourceIsActive() {
+  CAIRN_RETURN_IF_ERROR(ReadScope().status());
+  CAIRN_ASSIGN_OR_RETURN(const client::Mirrors here, client::ListMirrors(target_->impl()));
+  for (const auto& [name, mirror] : source_mirrors_->topics) {
+    const bool follows_this = !mirror.promoted && mirror.source_cluster_id == here.cluster_id;
+    if (!follows_this || !selection_.Matches(name)) continue;
+    return mirror::Stopped(
+        base::StrCat("nothing was adopted: ", name,
+                     " at the source is a read-only mirror of this cluster; promote it there "
+                     "first, or swap the clusters in this command"));
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<AccessFindings> MirrorAccess::Compare(const std::vector<broker::TopicInfo>& topics) {
   const auto is_read_only = [](const auto& topic) { return topic.settings.mirror.is_read_only(); };
   if (std::ranges::none_of(topics, is_read_only)) return AccessFindings();
@@ -172,6 +191,10 @@ absl::StatusOr<AccessFindings> MirrorAccess::Compare(const std::vector<broker::T
     found = CompareAccess(source, here, stored);
     // A team verifies its own topics without permissions on the cluster.
     found.fails_verification = found.is_unverified && selection_.Matches("");
+  }
+  if (stored.has_access() && !stored.active_topic.empty()) {
+    // Without topic names, the question is whether the whole site can take over.
+    (selection_.Matches("") ? found.differences : found.warnings).push_back(SuspensionText(stored));
   }
   if (!stored.scope && !source_error_.ok()) found.unchecked.emplace_back(source_error_.message());
   ShortenAccessLines(found.warnings);
@@ -234,8 +257,8 @@ absl::StatusOr<std::optional<client::MirrorScope>> MirrorAccess::ScopeToCopy(
     return std::nullopt;
   }
   if (!stored.active_topic.empty()) {
-    notes_.Once(base::StrCat("warning: access rules are not copied, because ", stored.active_topic,
-                             " is writable here"));
+    notes_.Once("warning: " + SuspensionText(stored));
+    is_suspended_ = true;
     return std::nullopt;
   }
   notes_.Once("the stored scope of this mirror is " + ScopeText(*stored.scope));
@@ -319,9 +342,17 @@ absl::Status MirrorAccess::CopyRules(const client::MirrorScope& scope, bool dry_
 
 void MirrorAccess::Follow(const AccessCopy& options) {
   do {
+    is_suspended_ = false;
+    behind_since_ms_ = std::min(behind_since_ms_.load(), context_.NowMs());
     const absl::Status status = Copy(options);
     if (!status.ok() && !context_.stop().is_set()) notes_.Retrying("--access", status);
+    if (status.ok() && !is_suspended_) behind_since_ms_ = INT64_MAX;
   } while (context_.stop().Pause(kAccessIntervalMs));
+}
+
+int64_t MirrorAccess::lag_ms() const {
+  const int64_t now_ms = context_.NowMs();
+  return now_ms - std::min(now_ms, behind_since_ms_.load());
 }
 
 }  // namespace cairn::apps

@@ -4,6 +4,8 @@
 // Thread-compatible. Its calls block.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -45,6 +47,9 @@ class MirrorAccess {
         selection_(std::move(selection)) {}
 
   absl::StatusOr<StoredScope> ReadScope();
+  // Errors: MIRROR_STOPPED if a selected topic of the source is a read-only mirror of this cluster.
+  // An adoption would leave no writable site, and undo this one's offsets and rules.
+  absl::Status CheckSourceIsActive();
 
   // Finds nothing if all of `topics` are promoted. Within a stored scope, it compares in both
   // directions. Without one, it finds what the destination lacks: nothing for named topics, and
@@ -57,6 +62,8 @@ class MirrorAccess {
   absl::Status Copy(const AccessCopy& options);
   // Copies at an interval until the context stops, and logs errors.
   void Follow(const AccessCopy& options);
+  // For how long the rounds of Follow have not copied what the scope covers. Thread-safe.
+  int64_t lag_ms() const;
 
  private:
   // The stored scope, if it may be applied now.
@@ -79,6 +86,8 @@ class MirrorAccess {
   std::optional<client::Mirrors> source_mirrors_;
   absl::Status source_error_;  // why source_mirrors_ has no topics
   bool has_stored_ = false;
+  bool is_suspended_ = false;  // in the last round, by a writable topic
+  std::atomic<int64_t> behind_since_ms_ = INT64_MAX;
 };
 
 }  // namespace cairn::apps

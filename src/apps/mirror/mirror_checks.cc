@@ -18,6 +18,7 @@
 #include "client/tls_probe.h"
 #include "mirror/omissions.h"
 #include "mirror/promote.h"
+#include "mirror/remaining_topics.h"
 
 namespace cairn::apps {
 namespace {
@@ -117,8 +118,8 @@ absl::StatusOr<std::vector<std::string>> CompareAuthorities(const MirrorFlags& f
     if (!refusal.ok()) continue;
     if (!refusal->has_value()) return std::vector<std::string>();
     return std::vector{base::StrCat(
-        "the sites have different CAs, so the source's clients cannot fail over: ", **refusal,
-        "; see `cairn cluster update --trust`")};
+        "the sites have different CAs, so clients need this site's CA before they move: ",
+        **refusal, "; between cairn clusters, see `cairn cluster update --trust`")};
   }
   return std::vector{base::StrCat("the sites' CAs were not compared: ", error.message())};
 }
@@ -127,6 +128,17 @@ absl::StatusOr<std::vector<std::string>> CompareAuthorities(const MirrorFlags& f
 
 void LogWarnings(const MirrorJob& job, const std::vector<std::string>& lines) {
   for (const std::string& line : lines) job.log.Line("warning: " + line);
+}
+
+void WarnOfGroups(const MirrorJob& job, const absl::StatusOr<std::vector<std::string>>& lines,
+                  std::string_view advice) {
+  if (!lines.ok()) {
+    return job.log.Line(
+        base::StrCat("warning: the group offsets of the other mirror topics were not checked: ",
+                     lines.status().message()));
+  }
+  for (const std::string& line : *lines)
+    job.log.Line(base::StrCat("warning: ", line, "; ", advice));
 }
 
 absl::Status RequireComplete(const MirrorJob& job, std::string_view otherwise) {
@@ -140,6 +152,14 @@ absl::Status ShowMirrorStatus(const MirrorJob& job) {
   const mirror::MirrorStatus status = mirror::ReadStatus(job.context, job.topics);
   PrintMirrorStatus(status, job.flags.client.output);
   bool has_read_only = false;
+  const auto is_outdated = [](const mirror::PartitionStatus& row) {
+    return row.state == "promoted" && row.mirror_end && row.source_end > row.mirror_end;
+  };
+  if (std::ranges::any_of(status.partitions, is_outdated)) {
+    CAIRN_ASSIGN_OR_RETURN(const auto lines,
+                           mirror::FindOutdatedPromotions(job.context, job.topics));
+    LogWarnings(job, lines);
+  }
   for (const mirror::PartitionStatus& row : status.partitions) {
     // A promoted topic no longer needs its source.
     if (row.state == "promoted") continue;
@@ -210,9 +230,18 @@ absl::Status PromoteMirror(const MirrorJob& job) {
     if (!job.flags.data_only)
       CAIRN_RETURN_IF_ERROR(mirror::About("nothing was promoted", RequireSameAccess(job)));
   }
+  mirror::GroupSnapshot inputs;
+  if (!job.flags.promote.force) {
+    CAIRN_ASSIGN_OR_RETURN(const auto remaining,
+                           mirror::FindRemainingTopics(job.context, job.topics));
+    inputs = mirror::TakeSourceOffsets(job.context, remaining);
+  }
+
   CAIRN_ASSIGN_OR_RETURN(const auto promoted,
                          mirror::Promote(job.context, job.topics, job.flags.promote));
   PrintPromoted(promoted, job.flags.client.output);
+  WarnOfGroups(job, mirror::FindStoppedGroupsBehind(job.context, inputs),
+               "before you start it here, copy its offsets with `cairn mirror run --once`");
   if (job.flags.promote.force ||
       std::ranges::count(promoted, broker::kSchemasTopic, &broker::TopicInfo::name) > 0)
     return absl::OkStatus();

@@ -25,6 +25,7 @@
 #include "mirror/back/new_topics.h"
 #include "mirror/mirror.h"
 #include "mirror/omissions.h"
+#include "mirror/remaining_topics.h"
 
 namespace cairn::apps {
 namespace {
@@ -154,6 +155,7 @@ absl::Status RunMirror(const MirrorJob& job) {
   std::optional<env::TaskThread> access_thread;
   std::optional<env::TaskThread> lag_thread;
   const absl::Cleanup stop = [&job] { job.stop.Set(); };
+  if (flags.adopt) CAIRN_RETURN_IF_ERROR(job.access.CheckSourceIsActive());
   if (job.schemas != nullptr) CAIRN_RETURN_IF_ERROR(job.schemas->RemoveImportedTopic(job.client));
   CAIRN_RETURN_IF_ERROR(mirror.Start());
   if (mirror.Stats().topics.empty()) job.log.Line("no topic to mirror matches at present");
@@ -178,7 +180,12 @@ absl::Status RunMirror(const MirrorJob& job) {
   });
   return Supervise(job,
                    {.step = [] { WaitInterrupted(kMirrorPollMs); },
-                    .stats = [&] { return mirror.Stats(); },
+                    .stats =
+                        [&] {
+                          mirror::RunStats stats = mirror.Stats();
+                          stats.access_lag_ms = job.access.lag_ms();
+                          return stats;
+                        },
                     .last_failure = [&] { return mirror.last_failure(); },
                     .finish =
                         [&](CommandResult& outcome) {
@@ -194,12 +201,31 @@ absl::Status CopyBack(const MirrorJob& job) {
   const mirror::Context& context = job.context;
   const mirror::TopicSelection selection(job.flags.topics);
   CAIRN_RETURN_IF_ERROR(context.Retry([&] { return mirror::LinkNewTopics(context, selection); }));
-  CAIRN_ASSIGN_OR_RETURN(const auto topics, mirror::FindMirrorTopics(context.target, selection));
-  for (const broker::TopicInfo& topic : topics) {
-    if (topic.settings.mirror->is_promoted()) continue;
-    return mirror::Stopped(
-        base::StrCat(topic.name, " is not promoted; run `cairn mirror promote`"));
+  CAIRN_ASSIGN_OR_RETURN(const auto selected, mirror::FindMirrorTopics(context.target, selection));
+  std::vector<broker::TopicInfo> topics;
+  std::vector<broker::TopicInfo> read_only;
+  for (const broker::TopicInfo& topic : selected) {
+    (topic.settings.mirror->is_promoted() ? topics : read_only).push_back(topic);
   }
+  if (!read_only.empty() && !job.flags.once) {
+    return mirror::Stopped(base::StrCat(read_only.front().name,
+                                        " is not promoted; run `cairn mirror promote`, or copy "
+                                        "only its group offsets with --once"));
+  }
+  const auto copy_inputs = [&]() -> absl::Status {
+    CAIRN_RETURN_IF_ERROR(
+        context.Retry([&] { return mirror::CopyGroupsBack(context, read_only); }));
+    CAIRN_ASSIGN_OR_RETURN(const auto remaining, mirror::FindRemainingTopics(context, selected));
+    WarnOfGroups(job, mirror::FindGroupsAhead(context, remaining),
+                 "if it returns to the source, add that topic to `cairn mirror back --once`");
+    return absl::OkStatus();
+  };
+  if (topics.empty()) {
+    CAIRN_RETURN_IF_ERROR(copy_inputs());
+    PrintMirrorSummary({}, watch.seconds(), {}, job.flags.client.output);
+    return absl::OkStatus();
+  }
+
   CAIRN_ASSIGN_OR_RETURN(const client::Mirrors marks, client::ListMirrors(context.target.client()));
   if (std::ranges::any_of(marks.topics, [&](const auto& one) {
         return selection.Matches(one.first) && one.second.scope && one.second.scope->access;
@@ -220,9 +246,10 @@ absl::Status CopyBack(const MirrorJob& job) {
     if (!copier.CopyOnce()) WaitInterrupted(mirror::Context::kRetryPauseMs);
     if (!job.flags.once) copier.FollowGroups();
   };
-  const auto finish = [&](CommandResult& /*outcome*/) {
-    const absl::Status groups = copier.SyncGroupsNow();
-    return groups.ok() ? check() : groups;
+  const auto finish = [&](CommandResult& /*outcome*/) -> absl::Status {
+    CAIRN_RETURN_IF_ERROR(copier.SyncGroupsNow());
+    CAIRN_RETURN_IF_ERROR(copy_inputs());
+    return check();
   };
   return Supervise(job,
                    {.step = step,

@@ -63,6 +63,9 @@ absl::Status VerifyMirror(const MirrorJob& job);
 absl::Status PromoteMirror(const MirrorJob& job);
 
 void LogWarnings(const MirrorJob& job, const std::vector<std::string>& lines);
+// Logs the findings of mirror/remaining_topics.h, or why there are none.
+void WarnOfGroups(const MirrorJob& job, const absl::StatusOr<std::vector<std::string>>& lines,
+                  std::string_view advice);
 // Logs the selected topics of the source that the mirror lacks. Errors: MIRROR_STOPPED if there are
 // any, with a message that begins with `otherwise`; those of the two clusters.
 absl::Status RequireComplete(const MirrorJob& job, std::string_view otherwise);

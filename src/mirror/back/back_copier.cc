@@ -73,7 +73,7 @@ absl::Status BackCopier::Prepare(Topic& topic) {
     const std::string why = base::StrCat("the topic has ", topic.info.partition_count,
                                          " partitions; add the missing ones to the source topic");
     // A running copy waits, because the operator changes one cluster after the other.
-    return topic.partitions.empty() ? Stopped(why) : absl::UnavailableError(why);
+    return topic.partitions.empty() ? Stopped(why) : Waiting(why);
   }
   topic.partitions.resize(static_cast<size_t>(topic.info.partition_count),
                           {.complete_at_ms = context_.NowMs(), .seen_at_ms = context_.NowMs()});
@@ -98,8 +98,13 @@ absl::Status BackCopier::Locate(Topic& topic, const Route& route, const Range& h
   partition.position.source.start = there.start;
   if (partition.is_located && partition.position.source.end == there.end) return absl::OkStatus();
   partition.ahead.clear();
-  CAIRN_ASSIGN_OR_RETURN(const BackPosition position,
-                         BackLog(kafka_, route, topic.info).Locate(there));
+  CAIRN_ASSIGN_OR_RETURN(BackPosition position, BackLog(kafka_, route, topic.info).Locate(there));
+  // An empty log does not show that its offsets have shifted.
+  const BackPosition& known = partition.position;
+  if (there.start == there.end && known.is_shifted && known.source.end == there.end) {
+    position.is_shifted = true;
+    position.next = known.next;
+  }
   absl::Status same = position.next <= here.end ? absl::OkStatus() : Stopped("");
   if (same.ok() && !position.is_shifted && here.start < position.next) {
     same = CheckTails(context_, kafka_,
@@ -231,8 +236,7 @@ bool BackCopier::CopyTopic(Topic& topic, const SourceTopic& source) {
     if (partition.ahead.empty()) {
       if (!here.open_transaction || now_ms - partition.complete_at_ms < kUsualTransactionMs)
         return absl::OkStatus();
-      notes_.Retrying(route.name(), absl::UnavailableError(
-                                        "an open transaction holds back the records after it"));
+      notes_.Retrying(route.name(), Waiting("an open transaction holds back the records after it"));
     } else if (!position.is_shifted && position.source.end < partition.ahead.front().first) {
       gaps.push_back({&route, position.source.end, partition.ahead.front().first});
     } else {

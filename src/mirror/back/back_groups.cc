@@ -36,7 +36,7 @@ absl::Status BackCopier::CheckCopied(GroupRound& round) const {
                                          place.second, " is copied back");
     const bool is_stopped =
         IsStopped(topic.error) || (is_known && !topic.partitions[index].stopped.ok());
-    return is_stopped ? Stopped(why) : absl::UnavailableError(why);
+    return is_stopped ? Stopped(why) : Waiting(why);
   }
   return absl::OkStatus();
 }
@@ -48,7 +48,7 @@ GroupReport BackCopier::Store(const GroupRound& round) {
         const auto index = static_cast<size_t>(place.second);
         if (!topic.source || index >= topic.partitions.size() ||
             !topic.partitions[index].is_located) {
-          return absl::UnavailableError(base::StrCat(place.first, " cannot be copied at present"));
+          return Waiting(base::StrCat(place.first, " cannot be copied at present"));
         }
         return BackLog(kafka_, topic.source->partitions[index], topic.info)
             .Translate(topic.partitions[index].position, offset);
@@ -89,8 +89,7 @@ absl::Status BackCopier::SyncGroupsNow() {
     }));
     const GroupReport report = Store(round);
     for (const GroupDifference& one : report.differences) {
-      if (one.state == GroupDifference::State::kHasMembers)
-        return absl::UnavailableError(groups_.Describe(one));
+      if (one.state == GroupDifference::State::kHasMembers) return Waiting(groups_.Describe(one));
     }
     return report.status;
   });

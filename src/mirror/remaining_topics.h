@@ -1,0 +1,35 @@
+// The group offsets of topics that are still mirrored, while others are promoted. An application
+// that writes a promoted topic may read one of them, and its position must move with its results.
+//
+// All functions block, and have the errors of both clusters.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "broker/topic.h"
+#include "mirror/context.h"
+#include "mirror/group_sync.h"
+
+namespace cairn::mirror {
+
+// The read-only mirror topics that have the source of `topics`, and are not among them.
+absl::StatusOr<std::vector<broker::TopicInfo>> FindRemainingTopics(
+    const Context& context, const std::vector<broker::TopicInfo>& topics);
+
+// The offsets of the source's groups in these topics.
+GroupSnapshot TakeSourceOffsets(const Context& context,
+                                const std::vector<broker::TopicInfo>& topics);
+// A line for each group that has not moved since `earlier`, and whose offsets are not copied yet.
+absl::StatusOr<std::vector<std::string>> FindStoppedGroupsBehind(const Context& context,
+                                                                 const GroupSnapshot& earlier);
+
+// A line for each group that has read further in these topics here than at the source.
+absl::StatusOr<std::vector<std::string>> FindGroupsAhead(
+    const Context& context, const std::vector<broker::TopicInfo>& topics);
+// Commits the offsets of those groups at the source, after which they follow it again. Errors: also
+// MIRROR_WAITING while one has members there.
+absl::Status CopyGroupsBack(const Context& context, const std::vector<broker::TopicInfo>& topics);
+
+}  // namespace cairn::mirror
