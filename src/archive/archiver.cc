@@ -171,8 +171,7 @@ void Archiver::CheckShortChain(Last last, int64_t written_ms) {
                written_ms](const absl::StatusOr<std::optional<Offset>>& lost) mutable {
                 if (!lost.ok()) return self->Fail(lost.status());
                 // A skip would make the lost records, and all before them, look expired.
-                if (self->committed_.log != nullptr &&
-                    (*lost || self->LacksTrimmedRecords(*last.unnoted))) {
+                if (*lost && self->committed_.log != nullptr) {
                   const log::LogStart first = self->committed_.log->first();
                   last.end.offset = first.offset;
                   last.end.index = first.index;
@@ -182,21 +181,6 @@ void Archiver::CheckShortChain(Last last, int64_t written_ms) {
                 }
                 self->ContinueAfter(std::move(last), written_ms);
               });
-}
-
-bool Archiver::LacksTrimmedRecords(const ObjectSummary& last) const {
-  const auto policy =
-      dependencies_.retention_if_trimmed ? dependencies_.retention_if_trimmed() : std::nullopt;
-  const log::Log& log = *committed_.log;
-  if (!policy || !last.has_entries() || BeginsAfterGap(log, last.end)) return false;
-
-  // Retention removes the oldest records first, so it would have removed that object's, too.
-  const int64_t newest_ms =
-      std::min(last.max_timestamp_ms.value_or(last.written_ms), last.written_ms);
-  const bool is_old = policy->ms >= 0 && newest_ms < dependencies_.clock->WallMs() - policy->ms;
-  const bool is_full =
-      policy->bytes >= 0 && std::cmp_greater_equal(log.size_bytes(), policy->bytes);
-  return !is_old && !is_full && policy->deleted_before < last.end.offset;
 }
 
 void Archiver::BeginAtLogStart() {

@@ -62,8 +62,6 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
     std::function<void(absl::AnyInvocable<void(absl::Status)>)> prove_lead;
     // Calls back on `loop`: OK once the archive's topic list names the topic.
     std::function<void(absl::AnyInvocable<void(absl::Status)>)> list_topic;
-    // The topic's retention, if local retention may also have dropped records. May be empty.
-    std::function<std::optional<log::RetentionPolicy>()> retention_if_trimmed = {};
   };
   struct Options {
     ChainIdentity chain;
@@ -133,9 +131,6 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
   void CheckShortChain(Last last, int64_t written_ms);
   // The chain ends after the log's end.
   void CheckLongChain(Last last, int64_t written_ms);
-  // Whether the records after the chain's last object must have been archived before they left the
-  // log, so that the store has lost them.
-  bool LacksTrimmedRecords(const ObjectSummary& last) const;
   void ContinueAfter(Last last, std::optional<int64_t> written_ms);
   void WriteNext();
   void ReadProducers();

@@ -191,21 +191,6 @@ TEST_F(ArchiverTest, SkipsExpiredRecords) {
   EXPECT_EQ(skip->summary.end.offset, start);
 }
 
-// As after a move to a copy of the bucket that is a little behind.
-TEST_F(ArchiverTest, DoesNotSkipRecordsThatOnlyLocalRetentionCanHaveDropped) {
-  TestLog log(clock_);
-  log.Append(2);
-  RunFor(*NewArchiver(), log, 5);
-  log.Append(40, Term(1), std::string(4'000, 'x'));
-  ASSERT_TRUE(log.log().DeletePrefix(log.log().end_offset() - 8).ok());
-
-  Archiver::Dependencies trimmed = TestDependencies();
-  trimmed.retention_if_trimmed = [] { return log::RetentionPolicy{.bytes = 1 << 30}; };
-  RunFor(*std::make_shared<Archiver>(trimmed, TestOptions()), log, kDelayMs / 1'000 + 5);
-  EXPECT_FALSE(Objects().contains(ObjectName(folder_, Offset(4))));
-  EXPECT_TRUE(Objects().contains(ObjectName(folder_, log.log().first().offset)));
-}
-
 TEST_F(ArchiverTest, ADivergedLogIsAConflict) {
   TestLog log(clock_);
   log.Append(3);

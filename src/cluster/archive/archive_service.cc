@@ -27,18 +27,6 @@ bool HasRetention(const Metadata& metadata, GroupId group, const log::RetentionP
   return own.ms == policy.ms && own.bytes == policy.bytes;
 }
 
-std::optional<log::RetentionPolicy> RetentionIfTrimmed(const Metadata& metadata, GroupId group) {
-  const Topic* const topic = metadata.FindTopic(TopicOf(group));
-  const PartitionInfo* const partition = metadata.FindPartition(group);
-  if (topic == nullptr || partition == nullptr) return std::nullopt;
-  if (!broker::HasLocalRetention(topic->settings) && !topic->settings.was_trimmed)
-    return std::nullopt;
-
-  log::RetentionPolicy policy = broker::RetentionOf(topic->settings);
-  policy.deleted_before = partition->deleted_before;
-  return policy;
-}
-
 // If a topic was restored several times, only the one with its name may delete the shared objects.
 bool SharesOrigin(const Metadata& metadata, GroupId group) {
   const Topic* const topic = metadata.FindTopic(TopicOf(group));
@@ -293,12 +281,9 @@ ArchiveService::Work ArchiveService::MakeWork(
       .reader = shard.reader != nullptr ? shard.reader : shard.disk,
       .producers = broker::ContinueProducers,
       .prove_lead = prove_lead,
-      .list_topic = [registrar = registrar_.get(), id = spec.topic.id](
-                        TopicRegistrar::Done done) { registrar->Register(id, std::move(done)); },
-      .retention_if_trimmed =
-          [node = dependencies_.node, group = spec.group] {
-            return RetentionIfTrimmed(node->metadata()->metadata, group);
-          }};
+      .list_topic = [registrar = registrar_.get(), id = spec.topic.id](TopicRegistrar::Done done) {
+        registrar->Register(id, std::move(done));
+      }};
   const auto shares_origin = [node = dependencies_.node, group = spec.group] {
     return SharesOrigin(node->metadata()->metadata, group);
   };
