@@ -147,9 +147,13 @@ groups:
           runbook: docs/ops/runbook.md#cairnqueuelosesrecords
 
       - alert: CairnQueueJobsFail
+        # A new queue's jobs may fail before its first scrape, so a series counts from 0 unless the cluster is new to Prometheus.
         expr: >-
           max by (job, namespace, service, cluster, group, outcome) (cairn_queue_outcomes_total{outcome=~"discarded|dead_lettered"})
           - min by (job, namespace, service, cluster, group, outcome) (min_over_time(cairn_queue_outcomes_total{outcome=~"discarded|dead_lettered"}[1h])) > 0
+          or (max by (job, namespace, service, cluster, group, outcome) (cairn_queue_outcomes_total{outcome=~"discarded|dead_lettered"}) > 0
+          unless max by (job, namespace, service, cluster, group, outcome) (last_over_time(cairn_queue_outcomes_total{outcome=~"discarded|dead_lettered"}[1h] offset 1h))
+          and on (job, namespace, service, cluster) up offset 1h)
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} jobs of the queue {{ $labels.group }} have failed within an hour: {{ $labels.outcome }}"
@@ -243,10 +247,10 @@ groups:
           runbook: docs/ops/runbook.md#cairnrevocationlistexpires
 
       - alert: CairnSecurityReloadFailed
-        expr: increase(cairn_security_reload_failures_total[15m]) > 0
+        expr: increase(cairn_security_reload_failures_total[15m]) > 0 or min_over_time(max without (cause) (cairn_restart_blocked)[5m:]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} rejected a changed certificate or policy"
+          summary: "{{ $labels.instance }} rejected a changed certificate, policy or configuration file"
           runbook: docs/ops/runbook.md#cairnsecurityreloadfailed
 
       - alert: CairnAuditLost

@@ -225,6 +225,19 @@ tests:
               summary: The pool transactional_ids of a, or a user's share of it, is 75% full
               runbook: docs/ops/runbook.md#cairnpoolalmostfull
 
+  # The jobs of a new queue fail before its first scrape.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="cairn"}', values: '1x200' }
+      - { series: 'cairn_queue_outcomes_total{job="cairn", group="old", outcome="discarded"}', values: '7x200' }
+      - { series: 'cairn_queue_outcomes_total{job="cairn", group="new", outcome="discarded"}', values: '_x70 5x130' }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertname="CairnQueueJobsFail"}', eval_time: 65m, exp_samples: [] }
+      - expr: count by (group) (ALERTS{alertname="CairnQueueJobsFail", alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{group="new"}', value: 1 }]
+      - { expr: 'ALERTS{alertname="CairnQueueJobsFail"}', eval_time: 140m, exp_samples: [] }
+
   # Of three queues with a backlog, one works, one is stuck, and one has no workers.
   - interval: 1m
     input_series:
