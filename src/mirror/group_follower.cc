@@ -36,14 +36,13 @@ absl::Status GroupFollower::Run(MirrorEpochs epochs) {
   settled_ = {};
   CAIRN_ASSIGN_OR_RETURN(auto ends, ReadEnds());
   CAIRN_RETURN_IF_ERROR(AwaitCopy(ends));
-  const GroupReport report = sync_.Store(snapshot, UpTo(std::move(ends)));
-  for (const std::string& line : sync_.Remarks(report)) notes_.Once(line);
-  conflict_ = sync_.CheckNoConflict(report);
-  if (report.status.ok() && report.differences.empty()) {
+  report_ = sync_.Store(snapshot, UpTo(std::move(ends)));
+  for (const std::string& line : sync_.Remarks(report_)) notes_.Once(line);
+  if (report_.status.ok() && report_.differences.empty()) {
     settled_ = std::move(snapshot);
     settled_ms_ = context_.NowMs();
   }
-  return report.status;
+  return report_.status;
 }
 
 // The metadata is read after the offsets, because results may be in a new topic or partition.

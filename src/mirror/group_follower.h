@@ -32,7 +32,7 @@ class GroupFollower {
   // offsets. Errors: also UNAVAILABLE if that copy does not advance within the timeout.
   absl::Status Run(MirrorEpochs epochs);
   // As GroupSync::CheckNoConflict, for the last run that has stored offsets.
-  const absl::Status& conflict() const { return conflict_; }
+  absl::Status CheckNoConflict() const { return sync_.CheckNoConflict(report_, context_.target); }
 
  private:
   absl::StatusOr<std::map<Place, uint64_t>> ReadEnds();
@@ -48,7 +48,7 @@ class GroupFollower {
   GroupSync sync_;
   GroupSnapshot settled_;  // the last snapshot that needed no change
   int64_t settled_ms_ = 0;
-  absl::Status conflict_;
+  GroupReport report_;
 };
 
 }  // namespace cairn::mirror

@@ -422,15 +422,23 @@ std::string GroupSync::Describe(const GroupDifference& difference) const {
     line += ", where it has members; stop them, or wait until their sessions expire";
   } else if (difference.state == GroupState::kMoved) {
     line +=
-        ", where it has committed, too; to follow the source again, delete the group here, and "
-        "otherwise delete it at the source";
+        ", where it has committed, too; set its offsets with `cairn group reset`, or delete its "
+        "offsets of this topic at the source";
   }
   return line;
 }
 
-absl::Status GroupSync::CheckNoConflict(const GroupReport& report) const {
-  const auto conflict = std::ranges::find_if(report.differences, &GroupDifference::is_conflict);
-  return conflict == report.differences.end() ? absl::OkStatus() : Stopped(Describe(*conflict));
+absl::Status GroupSync::CheckNoConflict(const GroupReport& report,
+                                        const client::MirrorTarget& mirror) const {
+  std::set<std::string> running;
+  for (const GroupDifference& one : report.differences) {
+    if (!one.is_conflict() || running.contains(one.group)) continue;
+    CAIRN_ASSIGN_OR_RETURN(const GroupInfo group,
+                           mirror.groups().DescribeGroup(base::EscapeName(one.group)));
+    if (group.members.empty()) return Stopped(Describe(one));
+    running.insert(one.group);
+  }
+  return absl::OkStatus();
 }
 
 std::set<std::string> GroupSync::Remarks(const GroupReport& report) const {

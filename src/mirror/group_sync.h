@@ -89,8 +89,9 @@ class GroupSync {
 
   // One line for the operator, which begins with the group.
   std::string Describe(const GroupDifference& difference) const;
-  // Errors: MIRROR_STOPPED for the first conflict.
-  absl::Status CheckNoConflict(const GroupReport& report) const;
+  // Errors: MIRROR_STOPPED for the first conflict of a group that has yet to start at `mirror`. One
+  // that runs there may have been rewound on purpose.
+  absl::Status CheckNoConflict(const GroupReport& report, const client::MirrorTarget& mirror) const;
   // The lines that a log needs: offsets that were lowered, and groups that are left alone.
   std::set<std::string> Remarks(const GroupReport& report) const;
 

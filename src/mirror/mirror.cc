@@ -137,7 +137,7 @@ absl::Status Mirror::SyncOnce() {
   GroupFollower groups = NewGroupFollower(PendingCommits::kReject);
   CAIRN_RETURN_IF_ERROR(context_.Retry([&] { return SyncGroups(groups); }));
   Trim(trims);
-  return groups.conflict();
+  return groups.CheckNoConflict();
 }
 
 GroupFollower Mirror::NewGroupFollower(PendingCommits pending) {

@@ -11,6 +11,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/schema_topic.h"
+#include "mirror/back/back_log.h"
 #include "mirror/group_sync.h"
 #include "mirror/log_starts.h"
 #include "mirror/mirrored_configs.h"
@@ -156,7 +157,7 @@ class CutOver {
     CAIRN_RETURN_IF_ERROR(CheckUnreadRecords(snapshot));
     const GroupReport report = sync.Store(snapshot, locate);
     CAIRN_RETURN_IF_ERROR(report.status);
-    CAIRN_RETURN_IF_ERROR(sync.CheckNoConflict(report));
+    CAIRN_RETURN_IF_ERROR(sync.CheckNoConflict(report, context_.target));
     warnings_.merge(sync.Remarks(report));
     // Members that have never committed here may be left over from a site that failed.
     const auto settled = [&](const GroupReport& of, GroupDifference::State blocking) {
@@ -316,10 +317,20 @@ absl::StatusOr<std::vector<std::string>> FindOutdatedPromotions(
     for (size_t i = 0; i < std::min(there.size(), here.size()); ++i) {
       CAIRN_RETURN_IF_ERROR(About(topic.name, there[i].status()));
       CAIRN_RETURN_IF_ERROR(About(topic.name, here[i].status()));
-      if (there[i]->end <= here[i]->end) continue;
-      lines.push_back(base::StrCat(topic.name, "/", i, ": was promoted earlier and ends at offset ",
-                                   here[i]->end, ", but the source at ", there[i]->end,
-                                   "; `cairn mirror run --adopt --once` copies the rest"));
+      bool has_other_records = there[i]->end > here[i]->end;
+      // After a shift, the source has fewer offsets for the same records.
+      if (!has_other_records && topic.settings.mirror->back_producer_id >= 0) {
+        const absl::Status located =
+            BackLog(kafka, (*source)->partitions[i], topic).Locate(*there[i]).status();
+        has_other_records = IsStopped(located);
+        if (!has_other_records) CAIRN_RETURN_IF_ERROR(About(topic.name, located));
+      }
+      if (!has_other_records) continue;
+
+      lines.push_back(
+          base::StrCat(topic.name, "/", i,
+                       ": was promoted earlier, and lacks newer records of the source; `cairn "
+                       "mirror run --adopt --once` copies them, or says why it cannot"));
       break;
     }
   }

@@ -5,6 +5,8 @@
 #include <set>
 
 #include "base/status_macros.h"
+#include "mirror/tail_check.h"
+#include "mirror/topic_selection.h"
 
 namespace cairn::mirror {
 namespace {
@@ -62,7 +64,7 @@ absl::StatusOr<std::vector<broker::TopicInfo>> FindRemainingTopics(
     const Context& context, const std::vector<broker::TopicInfo>& topics) {
   CAIRN_ASSIGN_OR_RETURN(std::vector<broker::TopicInfo> remaining, context.target.ListTopics());
   std::erase_if(remaining, [&topics](const broker::TopicInfo& topic) {
-    return !topic.settings.mirror.is_read_only() ||
+    return !topic.settings.mirror ||
            topic.settings.mirror->source_cluster_id !=
                topics.front().settings.mirror->source_cluster_id ||
            std::ranges::count(topics, topic.name, &broker::TopicInfo::name) > 0;
@@ -92,11 +94,21 @@ absl::StatusOr<std::vector<std::string>> FindStoppedGroupsBehind(const Context& 
 absl::StatusOr<std::vector<std::string>> FindGroupsAhead(
     const Context& context, const std::vector<broker::TopicInfo>& topics) {
   Groups groups(context, Direction::kBack);
-  return DescribeBehind(groups.sync, TakeMoved(groups.sync, topics));
+  std::vector<broker::TopicInfo> read_only = topics;
+  std::erase_if(read_only, [](const auto& topic) { return topic.settings.mirror->is_promoted(); });
+  return DescribeBehind(groups.sync, TakeMoved(groups.sync, read_only));
 }
 
 absl::Status CopyGroupsBack(const Context& context, const std::vector<broker::TopicInfo>& topics) {
   Groups groups(context, Direction::kBack);
+  for (const broker::TopicInfo& topic : topics) {
+    const auto source = ReadSourceTopic(groups.kafka, topic);
+    CAIRN_RETURN_IF_ERROR(About(topic.name, source.status()));
+    for (const auto& tail : CheckTails(context, groups.kafka, *source, topic)) {
+      CAIRN_RETURN_IF_ERROR(About(topic.name, tail.status()));
+    }
+  }
+
   GroupSnapshot snapshot = TakeMoved(groups.sync, topics);
   const GroupReport compared = groups.sync.Compare(snapshot, SameOffset);
   CAIRN_RETURN_IF_ERROR(compared.status);

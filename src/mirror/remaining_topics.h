@@ -1,4 +1,4 @@
-// The group offsets of topics that are still mirrored, while others are promoted. An application
+// The group offsets of the mirror topics that a promotion or a rollback leaves out. An application
 // that writes a promoted topic may read one of them, and its position must move with its results.
 //
 // All functions block, and have the errors of both clusters.
@@ -14,7 +14,7 @@
 
 namespace cairn::mirror {
 
-// The read-only mirror topics that have the source of `topics`, and are not among them.
+// The mirror topics, promoted or not, that have the source of `topics`, and are not among them.
 absl::StatusOr<std::vector<broker::TopicInfo>> FindRemainingTopics(
     const Context& context, const std::vector<broker::TopicInfo>& topics);
 
@@ -25,11 +25,12 @@ GroupSnapshot TakeSourceOffsets(const Context& context,
 absl::StatusOr<std::vector<std::string>> FindStoppedGroupsBehind(const Context& context,
                                                                  const GroupSnapshot& earlier);
 
-// A line for each group that has read further in these topics here than at the source.
+// A line for each group that has read further in the read-only ones of `topics` here than at the
+// source.
 absl::StatusOr<std::vector<std::string>> FindGroupsAhead(
     const Context& context, const std::vector<broker::TopicInfo>& topics);
 // Commits the offsets of those groups at the source, after which they follow it again. Errors: also
-// MIRROR_WAITING while one has members there.
+// MIRROR_WAITING while one has members there; MIRROR_STOPPED if a topic has diverged.
 absl::Status CopyGroupsBack(const Context& context, const std::vector<broker::TopicInfo>& topics);
 
 }  // namespace cairn::mirror

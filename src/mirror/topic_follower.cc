@@ -39,6 +39,13 @@ absl::Status CheckNoOpenTransaction(const Context& context, const broker::TopicI
   return absl::OkStatus();
 }
 
+// With equal retention, the records that only the source still has are about to expire there.
+bool HasOtherRetention(const Configs& source, const broker::TopicInfo& topic) {
+  const Configs other = MissingConfigs(SelectConfigs(source, Retention::kAsSource).configs, topic);
+  return other.contains("retention.ms") || other.contains("retention.bytes") ||
+         other.contains("cleanup.policy");
+}
+
 // Checks that a writable partition holds nothing that its source lacks.
 absl::Status CheckAdoptable(const Context& context, KafkaClient& kafka, const Route& route,
                             const broker::TopicInfo& topic, const absl::StatusOr<Tail>& tail) {
@@ -236,9 +243,16 @@ absl::StatusOr<broker::TopicInfo> TopicFollower::Adopt(const broker::TopicInfo& 
   }
   WarnOfTwoReplicas(topic);
   CAIRN_RETURN_IF_ERROR(CheckNoOpenTransaction(context_, topic));
+  CAIRN_ASSIGN_OR_RETURN(const Configs configs, ReadConfigs(kafka_, {topic.name}).at(topic.name));
   const auto tails = CheckTails(context_, kafka_, source, topic);
   for (size_t i = 0; i < tails.size(); ++i) {
     CAIRN_RETURN_IF_ERROR(CheckAdoptable(context_, kafka_, source.partitions[i], topic, tails[i]));
+    if (tails[i]->source.start < tails[i]->mirror.start && HasOtherRetention(configs, topic)) {
+      return CannotAdopt(source.partitions[i],
+                         base::StrCat("it has deleted offsets ", tails[i]->source.start, " to ",
+                                      tails[i]->mirror.start - 1,
+                                      ", which the source keeps with another retention"));
+    }
   }
   if (options_.dry_run) {
     notes_.Once(base::StrCat(topic.name, ": would become a read-only mirror topic"));

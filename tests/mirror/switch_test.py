@@ -136,11 +136,41 @@ class SwitchTest(unittest.TestCase):
         self.west.run("mirror", "verify", self.topic)
         commit(self.east, self.topic, self.topic, 9)
         for command in (self.once, self.promote, ("mirror", "verify", self.topic)):
-            self.west.fails(*command, saying="delete the group here")
+            self.west.fails(*command, saying="cairn group reset")
         self.assertEqual(self.offset(self.west), 5)
         self.west.call_until_ok("cairn.v1.Groups/DeleteGroup", {"group": self.topic})
         self.west.run(*self.once)
         self.assertEqual(self.offset(self.west), 9)
+
+    def test_a_group_that_replays_here_does_not_block_the_promotion(self):
+        commit(self.east, self.topic, self.topic, 9)
+        self.west.run(*self.once)
+        commit(self.west, self.topic, self.topic, 2)
+        replay = [*kcat_command(self.west.address, "consumer"), "-u", "-G", self.topic, self.topic]
+        member = lab.start("replay", [*replay, "-X", "enable.auto.offset.store=false"])
+        self.addCleanup(member.stop)
+        member.await_output("assigned")
+        self.west.run(*self.promote)
+
+    def test_back_leaves_the_offsets_of_a_topic_that_was_created_again(self):
+        self.west.run(*self.once)
+        commit(self.west, self.topic, self.topic, 8)
+        self.east.run("topic", "delete", self.topic, "--yes")
+        self.east.run("topic", "create", self.topic)
+        self.west.fails(*self.back, saying="deleted and created again")
+
+    def test_back_does_not_repeat_what_the_source_has_expired_after_a_shift(self):
+        self.move()
+        Transaction(self.west, self.topic, ["x"] * 1500).end(commits=False)
+        produce(self.west, self.topic, 0, 5)
+        self.west.run(*self.back)
+        self.east.run("topic", "alter", self.topic, "--retention-ms", "1")
+        self.east.run("topic", "delete-records", self.topic, "--before", "15")
+        self.assertIn("older than the source's retention", self.west.attempt(*self.back).stderr)
+        self.assertEqual(self.east.ends(self.topic), [15])
+        self.east.run("topic", "alter", self.topic, "--retention-ms", "1d")
+        produce(self.east, self.topic, 0, 1)
+        self.west.fails(*self.promote, saying="was promoted earlier")
 
     def test_a_second_move_after_a_rollback_needs_the_new_records(self):
         self.move()
@@ -159,6 +189,13 @@ class SwitchTest(unittest.TestCase):
         produce(self.west, self.topic, 100, 108)
         self.east.run("topic", "delete-records", self.topic, "--before", "15")
         self.east.fails(*self.adopt, saying="no record left to compare")
+
+    def test_adoption_refuses_to_drop_what_the_active_site_retains_longer(self):
+        self.east.run("topic", "alter", self.topic, "--retention-ms", "1d")
+        self.move()
+        self.west.run("topic", "alter", self.topic, "--retention-ms", "30d")
+        self.east.run("topic", "delete-records", self.topic, "--before", "5")
+        self.east.fails(*self.adopt, saying="offsets 0 to 4, which the source keeps")
 
     def test_a_config_that_is_deleted_at_the_source_has_no_effect_at_the_mirror(self):
         config = "confluent.value.schema.validation"

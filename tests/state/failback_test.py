@@ -126,6 +126,16 @@ class ScopeTest(SitesTest):
         self.west.run(*ONCE, "--adopt", *self.from_east)
         self.assertNotIn("leaver", self.west.run("user", "list"))
 
+    def test_a_primary_keeps_its_rules_when_it_gets_one_topic_back_from_its_standby(self):
+        fill(self.east, "lost")
+        self.west.run(*ONCE, *self.from_east, *ALL_ACCESS)
+        self.east.run("topic", "delete", "lost", "--yes")
+        self.west.run("mirror", "promote", "lost", "--force")
+        self.east.run("user", "delete", "leaver")
+        self.east.fails(*ONCE, "lost", *self.from_west, *ALL_ACCESS, saying="the source is a standby of this cluster")
+        self.east.run("mirror", "promote", "lost", "--quiet-ms", "0", *self.from_west)
+        self.assertNotIn("leaver", self.east.run("user", "list"))
+
     def test_an_active_site_keeps_its_rules_when_it_adopts_one_topic(self):
         fill(self.east, "trial")
         self.fail_over(*ALL_ACCESS)

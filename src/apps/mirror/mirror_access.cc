@@ -192,7 +192,7 @@ absl::StatusOr<AccessFindings> MirrorAccess::Compare(const std::vector<broker::T
     // A team verifies its own topics without permissions on the cluster.
     found.fails_verification = found.is_unverified && selection_.Matches("");
   }
-  if (stored.has_access() && !stored.active_topic.empty()) {
+  if (stored.has_access() && !stored.active_topic.empty() && !stored.source_is_standby) {
     // Without topic names, the question is whether the whole site can take over.
     (selection_.Matches("") ? found.differences : found.warnings).push_back(SuspensionText(stored));
   }
@@ -209,7 +209,10 @@ absl::StatusOr<AccessFindings> MirrorAccess::Compare(const std::vector<broker::T
   return found;
 }
 
-absl::Status MirrorAccess::CheckIsStandby() const {
+absl::Status MirrorAccess::CheckIsStandby() {
+  CAIRN_ASSIGN_OR_RETURN(const StoredScope stored, ReadScope());
+  if (stored.source_is_standby) return mirror::Stopped("the source is a standby of this cluster");
+
   CAIRN_ASSIGN_OR_RETURN(const auto topics, context_.target.ListTopics());
   for (const broker::TopicInfo& topic : topics) {
     if (!topic.settings.mirror || !selection_.Matches(topic.name)) continue;

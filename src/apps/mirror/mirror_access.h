@@ -76,7 +76,7 @@ class MirrorAccess {
   absl::Status CopyRules(const client::MirrorScope& scope, bool dry_run);
   absl::StatusOr<bool> HasAllTopics(const std::vector<broker::TopicInfo>& topics) const;
   // OK, or why the source that has just answered must not change the destination.
-  absl::Status CheckIsStandby() const;
+  absl::Status CheckIsStandby();
 
   const mirror::Context& context_;
   SourceState source_;

@@ -137,8 +137,14 @@ void WarnOfGroups(const MirrorJob& job, const absl::StatusOr<std::vector<std::st
         base::StrCat("warning: the group offsets of the other mirror topics were not checked: ",
                      lines.status().message()));
   }
-  for (const std::string& line : *lines)
-    job.log.Line(base::StrCat("warning: ", line, "; ", advice));
+
+  constexpr size_t kMaxLines = 5;
+  for (size_t i = 0; i < std::min(lines->size(), kMaxLines); ++i) {
+    job.log.Line(base::StrCat("warning: ", (*lines)[i], "; ", advice));
+  }
+  if (lines->size() <= kMaxLines) return;
+  job.log.Line(base::StrCat("warning: the same applies to ", lines->size() - kMaxLines,
+                            " more groups; see `cairn mirror status`"));
 }
 
 absl::Status RequireComplete(const MirrorJob& job, std::string_view otherwise) {
@@ -241,7 +247,8 @@ absl::Status PromoteMirror(const MirrorJob& job) {
                          mirror::Promote(job.context, job.topics, job.flags.promote));
   PrintPromoted(promoted, job.flags.client.output);
   WarnOfGroups(job, mirror::FindStoppedGroupsBehind(job.context, inputs),
-               "before you start it here, copy its offsets with `cairn mirror run --once`");
+               "if it moves now, first copy its offsets with `cairn mirror run --once`, or set "
+               "those of a promoted topic with `cairn group reset`");
   if (job.flags.promote.force ||
       std::ranges::count(promoted, broker::kSchemasTopic, &broker::TopicInfo::name) > 0)
     return absl::OkStatus();

@@ -30,7 +30,10 @@ StoredScope FindStoredScope(const client::Mirrors& here, const std::set<std::str
   std::optional<client::MirrorScope> inherited;
   for (const auto& [name, mirror] : source.topics) {
     if (mirror.source_cluster_id != here.cluster_id) continue;
-    if (writable.contains(name) && mirror.scope && mirror.scope->access) found.active_topic = name;
+    if (writable.contains(name) && mirror.scope && mirror.scope->access) {
+      found.active_topic = name;
+      if (!mirror.promoted) found.source_is_standby = true;
+    }
     if (!mirror.promoted || !selection.Matches(name)) continue;
     found.is_reversed = true;
     NarrowScope(inherited, mirror.scope);

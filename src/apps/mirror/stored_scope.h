@@ -17,11 +17,14 @@ struct StoredScope {
   bool is_reversed = false;
   // A writable topic that shows that this cluster is in use. Its rules must then not be replaced.
   std::string active_topic = {};
+  // The source still follows this cluster's rules, so its own are never the newer ones.
+  bool source_is_standby = false;
 
   bool has_access() const { return scope && scope->access; }
   // Whether this cluster must have no rule that the source lacks.
   bool is_exact() const {
-    return has_access() && (is_reversed || (scope->deletes && active_topic.empty()));
+    return has_access() && !source_is_standby &&
+           (is_reversed || (scope->deletes && active_topic.empty()));
   }
 };
 

@@ -58,6 +58,9 @@ absl::Status BackCopier::Prepare(Topic& topic) {
   size_t limit = 0;
   const bool has_limit = absl::SimpleAtoi(configs["max.message.bytes"], &limit);
   topic.format.max_message_bytes = has_limit ? limit : kKafkaMaxMessageBytes;
+  const bool expires = configs["cleanup.policy"].find("delete") != std::string::npos;
+  if (!expires || !absl::SimpleAtoi(configs["retention.ms"], &topic.retention_ms))
+    topic.retention_ms = -1;
   topic.has_append_time = configs["message.timestamp.type"] == "LogAppendTime";
   if (topic.has_append_time) {
     notes_.Once(base::StrCat(name, ": the source has LogAppendTime, and replaces the timestamps"));
@@ -166,9 +169,36 @@ absl::Status BackCopier::ReadAhead(Topic& topic, const Route& route, const Range
         route.name(), ": warning: the offset gaps cannot be written, so the records from offset ",
         partition.ahead.front().first,
         " on get other offsets at the source; group offsets are translated"));
+    const bool is_emptied = position.source.start == position.source.end &&
+                            position.source.end > PromotedEnd(topic.info, route.partition);
+    if (is_emptied) CAIRN_RETURN_IF_ERROR(SkipExpired(topic, route, end, partition));
     position.is_shifted = true;
     CAIRN_ASSIGN_OR_RETURN(partition.ahead, read());
   }
+  return absl::OkStatus();
+}
+
+absl::Status BackCopier::SkipExpired(const Topic& topic, const Route& route, uint64_t end,
+                                     Partition& partition) {
+  if (topic.retention_ms < 0) return absl::OkStatus();
+
+  const int64_t oldest_ms = context_.source.clock.WallMs() - topic.retention_ms;
+  const uint64_t first = partition.ahead.front().first;
+  uint64_t next = first;
+  RecordCursor cursor(TargetReader(context_.target, topic.info, route.partition), {first, end});
+  while (true) {
+    CAIRN_ASSIGN_OR_RETURN(const bool more, cursor.Next());
+    if (!more || cursor.record().timestamp_ms < 0 || cursor.record().timestamp_ms >= oldest_ms)
+      break;
+    next = cursor.offset() + 1;
+  }
+  if (next == first) return absl::OkStatus();
+
+  notes_.Once(base::StrCat(route.name(), ": offsets ", first, " to ", next - 1,
+                           " are older than the source's retention, and are not copied, because it "
+                           "may have had them already"));
+  partition.position.next = next;
+  partition.copied = next;
   return absl::OkStatus();
 }
 

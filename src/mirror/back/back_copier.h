@@ -72,7 +72,8 @@ class BackCopier {
     std::optional<SourceTopic> source = std::nullopt;  // nullopt: must be read again
     BackFormat format = {};
     bool has_append_time = false;
-    bool has_failed = false;  // in this turn
+    int64_t retention_ms = -1;  // of the source
+    bool has_failed = false;    // in this turn
     std::vector<Partition> partitions = {};
     size_t next_turn = 0;  // a full request must not starve the later partitions
     uint64_t records = 0;
@@ -92,6 +93,9 @@ class BackCopier {
   absl::Status Locate(Topic& topic, const Route& route, const Range& here,
                       const SourceRange& there);
   absl::Status ReadAhead(Topic& topic, const Route& route, const Range& here);
+  // For a partition that shifts while its source has no record to show whether it did so before.
+  absl::Status SkipExpired(const Topic& topic, const Route& route, uint64_t end,
+                           Partition& partition);
   void WriteGaps(Topic& topic, const std::vector<GapWriter::Gap>& gaps);
   void WriteBatches(Topic& topic, const std::vector<const Route*>& routes,
                     const std::vector<std::string>& batches);
