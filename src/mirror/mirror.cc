@@ -192,6 +192,8 @@ Mirror::Trims Mirror::ReadLogStarts() {
   Trims trims;
   for (const auto& [name, state] : topics) {
     if (state.followed.topic == nullptr || context_.stop().is_set()) continue;
+    if (state.followed.topic->settings.mirror->keeps_all) continue;
+
     const std::vector<Route>& routes = state.followed.routes;
     const auto ranges = ReadSourceRanges(kafka, SourceTopic{.partitions = routes});
     LogStarts starts;

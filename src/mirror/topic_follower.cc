@@ -174,11 +174,13 @@ absl::StatusOr<broker::TopicInfo> TopicFollower::Follow(const std::string& name,
   if (found == metadata.topics.end()) return Stopped("the source has no such topic");
   const SourceTopic& source = found->second;
   CAIRN_RETURN_IF_ERROR(source.status);
-  broker::TopicMirror mirror{.source_address = base::JoinItems(context_.source.bootstrap, ","),
-                             .source_cluster_id = metadata.cluster_id,
-                             .source_topic_id = source.id,
-                             .epoch = broker::TopicMirror::kFirstEpoch,
-                             .keeps_all = options_.retention == Retention::kKeepAll};
+  broker::TopicMirror mirror{
+      .source_address = base::JoinItems(context_.source.bootstrap, ","),
+      .source_cluster_id = metadata.cluster_id,
+      .source_topic_id = source.id,
+      .epoch = broker::TopicMirror::kFirstEpoch,
+      .keeps_all =
+          KeepsAll(here == local.end() ? broker::SharedMirror() : here->second.settings.mirror)};
   if (here == local.end()) {
     CAIRN_RETURN_IF_ERROR(configs->status());
     return Create(name, source, std::move(mirror), **configs);
@@ -195,8 +197,15 @@ absl::StatusOr<broker::TopicInfo> TopicFollower::Follow(const std::string& name,
   return Update(std::move(adopted), source, configs);
 }
 
-Configs TopicFollower::WantedConfigs(const std::string& name, const Configs& source) {
-  MirroredConfigs selected = SelectConfigs(source, options_.retention);
+bool TopicFollower::KeepsAll(const broker::SharedMirror& stored) const {
+  return options_.retention ? options_.retention == Retention::kKeepAll
+                            : stored && stored->keeps_all;
+}
+
+Configs TopicFollower::WantedConfigs(const std::string& name, const Configs& source,
+                                     bool keeps_all) {
+  MirroredConfigs selected =
+      SelectConfigs(source, keeps_all ? Retention::kKeepAll : Retention::kAsSource);
   for (const std::string& why : selected.rejected) notes_.Once(base::StrCat(name, ": ", why));
   return std::move(selected.configs);
 }
@@ -213,7 +222,7 @@ absl::StatusOr<broker::TopicInfo> TopicFollower::Create(const std::string& name,
     offsets += range->end - std::min(range->end, range->start);
   }
   const client::MirrorTarget::Change change{
-      .kafka_configs = ConfigsForCreation(WantedConfigs(name, configs)),
+      .kafka_configs = ConfigsForCreation(WantedConfigs(name, configs, mirror.keeps_all)),
       .mirror = std::move(mirror)};
   const std::string size =
       base::StrCat(first_offsets.size(), first_offsets.size() == 1 ? " partition" : " partitions",
@@ -281,8 +290,8 @@ absl::StatusOr<broker::TopicInfo> TopicFollower::Update(broker::TopicInfo topic,
     apply({.partition_count = count}, base::StrCat(count, " partitions"));
   }
   if (configs == nullptr) return topic;
-  if (const bool keeps_all = options_.retention == Retention::kKeepAll;
-      topic.settings.mirror.is_read_only() && topic.settings.mirror->epoch != 0 &&
+  const bool keeps_all = KeepsAll(topic.settings.mirror);
+  if (topic.settings.mirror.is_read_only() && topic.settings.mirror->epoch != 0 &&
       topic.settings.mirror->keeps_all != keeps_all) {
     broker::TopicMirror mirror = *topic.settings.mirror;
     mirror.keeps_all = keeps_all;
@@ -292,7 +301,7 @@ absl::StatusOr<broker::TopicInfo> TopicFollower::Update(broker::TopicInfo topic,
     notes_.Retrying(topic.name, configs->status());
     return topic;
   }
-  const Configs missing = MissingConfigs(WantedConfigs(topic.name, **configs), topic);
+  const Configs missing = MissingConfigs(WantedConfigs(topic.name, **configs, keeps_all), topic);
   std::vector<std::string> texts;
   for (const auto& [name, value] : missing) texts.push_back(base::StrCat(name, "=", value));
   if (!missing.empty()) apply({.kafka_configs = missing}, base::JoinItems(texts, ", "));

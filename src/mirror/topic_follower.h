@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -30,7 +31,7 @@ using FollowedTopics = std::map<std::string, FollowedTopic>;
 
 struct FollowOptions {
   TopicSelection topics;
-  Retention retention = Retention::kAsSource;
+  std::optional<Retention> retention = std::nullopt;  // nullopt: each topic keeps its own
   // Makes writable topics mirror topics, if they are a prefix of their source topics.
   bool adopt = false;
   // Changes nothing, and logs what it would do.
@@ -74,7 +75,8 @@ class TopicFollower {
                                           broker::TopicMirror mirror);
   absl::StatusOr<broker::TopicInfo> Update(broker::TopicInfo topic, const SourceTopic& source,
                                            const absl::StatusOr<Configs>* configs);
-  Configs WantedConfigs(const std::string& name, const Configs& source);
+  bool KeepsAll(const broker::SharedMirror& stored) const;
+  Configs WantedConfigs(const std::string& name, const Configs& source, bool keeps_all);
 
   const Context& context_;
   Notes& notes_;

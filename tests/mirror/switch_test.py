@@ -86,6 +86,13 @@ class SwitchTest(unittest.TestCase):
             "777600000",
         )
 
+    def test_keep_all_lasts_until_it_is_ended(self):
+        self.west.run(*self.once, "--keep-all")
+        self.east.run("topic", "delete-records", self.topic, "--before", "7")
+        for flags, records in (((), 10), (("--no-keep-all",), 3)):
+            self.west.run(*self.once, *flags)
+            self.assertEqual(len(read_records(self.west.address, self.topic)), records)
+
     def test_promote_respects_keep_all(self):
         self.west.run(*self.once)
         self.west.run(*self.once, "--keep-all")

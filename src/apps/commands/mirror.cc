@@ -92,8 +92,12 @@ void AddMirrorCommand(CLI::App& app, Chosen& chosen) {
   CLI::Option* const once = AddCopyFlags(*run, *run_flags);
   AddNumber(*run, "--rate", run_flags->rate, base::unit::kBytesPerSecond,
             "Limit the bytes per second that are read from the source", {.whole_with_unit = true});
-  run->add_flag("--keep-all", run_flags->keep_all,
-                "Disable retention, and keep records that the source deletes");
+  run->add_flag(
+      "--keep-all", run_flags->keep_all,
+      "Disable retention, and keep records that the source deletes. Later runs continue to do so");
+  run->add_flag("--no-keep-all", run_flags->no_keep_all,
+                "End an earlier --keep-all, and delete the records that the source has deleted")
+      ->excludes("--keep-all");
   // A service with --adopt would undo a promotion when it restarts.
   run->add_flag("--adopt", run_flags->adopt,
                 "Turn writable topics into mirror topics, if they are a prefix of their source")

@@ -136,21 +136,22 @@ absl::Status WarnOfTopicsOnlyHere(const MirrorJob& job) {
 absl::Status RunMirror(const MirrorJob& job) {
   const MirrorFlags& flags = job.flags;
   const Stopwatch watch;
-  mirror::Mirror mirror(job.context,
-                        {.topics = mirror::TopicSelection(flags.topics),
-                         .retention = flags.retention(),
-                         .adopt = flags.adopt,
-                         .dry_run = flags.dry_run,
-                         .admit =
-                             [&job](mirror::FollowedTopics& followed, const auto& local) {
-                               if (job.schemas != nullptr) job.schemas->Admit(followed, local);
-                             },
-                         .before_records =
-                             [&job] {
-                               return job.schemas != nullptr ? job.schemas->CatchUp()
-                                                             : std::set<std::string>();
-                             }},
-                        flags.rate);
+  mirror::Mirror mirror(
+      job.context,
+      {.topics = mirror::TopicSelection(flags.topics),
+       .retention =
+           flags.keep_all || flags.no_keep_all ? std::optional(flags.retention()) : std::nullopt,
+       .adopt = flags.adopt,
+       .dry_run = flags.dry_run,
+       .admit =
+           [&job](mirror::FollowedTopics& followed, const auto& local) {
+             if (job.schemas != nullptr) job.schemas->Admit(followed, local);
+           },
+       .before_records =
+           [&job] {
+             return job.schemas != nullptr ? job.schemas->CatchUp() : std::set<std::string>();
+           }},
+      flags.rate);
   // Both are joined after the stop.
   std::optional<env::TaskThread> access_thread;
   std::optional<env::TaskThread> lag_thread;

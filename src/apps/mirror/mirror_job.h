@@ -30,6 +30,7 @@ struct MirrorFlags {
   bool once = false;
   bool dry_run = false;
   bool keep_all = false;
+  bool no_keep_all = false;
   bool adopt = false;
   bool yes = false;
   bool data_only = false;
