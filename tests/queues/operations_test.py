@@ -326,7 +326,8 @@ class ArchiveTest(QueueTest):
         queue.acknowledge(held, "RELEASE")
         queue.send("new")
         self.assertEqual([value_of(job) for job in queue.take(1)], ["new"])
-        self.assertIn("the archive cannot be read", cluster.attempt("consume", "cold", "--queue", "cold", "--timeout", "2").stderr)
+        idle = cluster.attempt("consume", "cold", "--queue", "cold", "--timeout", "2")
+        self.assertIn("the archive cannot be read", idle.stderr)
 
         folder.unlink()
         away.rename(folder)
