@@ -122,7 +122,26 @@ void Archiver::FindEnd() {
                  });
 }
 
+absl::Status Archiver::CheckReaches(Offset end) const {
+  if (committed_.log == nullptr || committed_.log->start_offset() <= end) return absl::OkStatus();
+  CAIRN_ASSIGN_OR_RETURN(const TrimmedRange trimmed, dependencies_.trimmed());
+  const Offset needed = trimmed.NeededEnd(committed_.log->start_offset());
+  if (needed <= end) return absl::OkStatus();
+  return absl::DataLossError(base::StrCat(
+      "the store lacks the archived records of ", options_.chain.topic, "/",
+      options_.chain.partition.value(), " from offset ", end.value(), " to ", needed.value() - 1,
+      ", so uploads wait; copy the missing objects, or give up those and all older records with "
+      "`cairn topic delete-records ",
+      options_.chain.topic, " --partition ", options_.chain.partition.value(), " --before ",
+      needed.value(), "`"));
+}
+
 void Archiver::TakeEnd(const std::optional<LastObject>& found) {
+  // A new object would take the name of a missing one, or overlap it.
+  const absl::Status reaches = CheckReaches(found ? found->tail.summary.end.offset : Offset());
+  is_short_ = absl::IsDataLoss(reaches);
+  if (!reaches.ok()) return Fail(reaches);
+
   if (!found) {
     if (committed_.log != nullptr && committed_.log->first().offset > Offset(0))
       return BeginAtLogStart();
@@ -396,6 +415,7 @@ ArchiverStatus Archiver::status() const {
                         .objects = objects_,
                         .bytes = bytes_,
                         .conflict = conflict_,
+                        .is_short = is_short_,
                         .trouble = trouble_};
   if (HasWaiting()) {
     status.waiting_ms = NowMs() - waiting_since_ms_;

@@ -11,6 +11,7 @@
 // local log also has, and only for a topic that is in the archive's topic list.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -26,6 +27,7 @@
 #include "archive/log_object.h"
 #include "archive/object_builder.h"
 #include "archive/object_tail.h"
+#include "archive/trimmed_range.h"
 #include "base/backoff.h"
 #include "env/clock.h"
 #include "env/executor.h"
@@ -44,6 +46,7 @@ struct ArchiverStatus {
   uint64_t objects = 0;                // written by this archiver
   uint64_t bytes = 0;                  // of those objects
   bool conflict = false;  // the chain differs from the local log, so nothing is written
+  bool is_short = false;  // the chain lacks records that have left the log, so nothing is written
   absl::Status trouble;   // why the last attempt failed
 };
 
@@ -62,6 +65,7 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
     std::function<void(absl::AnyInvocable<void(absl::Status)>)> prove_lead;
     // Calls back on `loop`: OK once the archive's topic list names the topic.
     std::function<void(absl::AnyInvocable<void(absl::Status)>)> list_topic;
+    TrimmedRangeSource trimmed = NothingTrimmed;
   };
   struct Options {
     ChainIdentity chain;
@@ -77,6 +81,7 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
   void Flush() {
     flush_end_ = committed_.end_offset;
     flushes_next_ = true;
+    if (is_short_) next_try_ms_ = std::min(next_try_ms_, NowMs() + 1'000);
   }
 
   // Whether Write has something to do now. Records wait until they fill an object, or for delay_ms.
@@ -125,6 +130,8 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
   void WriteEndNote();
   void FindEnd();
   void TakeEnd(const std::optional<LastObject>& found);
+  // Errors: DATA_LOSS if a chain that ends at `end` lacks records that the log has dropped.
+  absl::Status CheckReaches(Offset end) const;
   // The store has no chain, and the log has lost its first records.
   void BeginAtLogStart();
   // The chain ends before the log's start.
@@ -172,6 +179,7 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
   uint64_t objects_ = 0;
   uint64_t bytes_ = 0;
   bool conflict_ = false;
+  bool is_short_ = false;
   absl::Status trouble_;
   std::atomic<bool> stopped_{false};  // the reader checks it, too
   Done done_;

@@ -94,9 +94,13 @@ void ChainReader::BlockLoader::ReportGap(const ListedChain& chain,
   }
   // The next attempt lists again. This destroys `chain` and `object`.
   std::erase_if(pages_, [from](const Page& page) { return page.listed_for == from; });
-  reader_.Fail(
-      from, from + 1,
-      absl::UnavailableError(base::StrCat("the archive currently ends at offset ", end.value())));
+  const auto trimmed = reader_.dependencies_.trimmed();
+  const bool is_lost = trimmed.ok() && from < trimmed->archived_end;
+  reader_.Fail(from, from + 1,
+               is_lost ? absl::DataLossError(base::StrCat(ObjectName(reader_.folder_, end),
+                                                          " is missing from the archive"))
+                       : absl::UnavailableError(
+                             base::StrCat("the archive currently ends at offset ", end.value())));
 }
 
 void ChainReader::BlockLoader::ReportAbsent(const ListedChain& chain, Offset from,

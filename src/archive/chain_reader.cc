@@ -366,19 +366,31 @@ void ChainReader::FindRangeEnd(Range range, Term term) {
                      found.end = end.offset;
                    }
 
-                   if (*last && found.end < found.asked_for)
-                     return self->CheckShortRange(std::move(found), term);
+                   if (found.end < found.asked_for)
+                     return self->CheckShortRange(std::move(found), last->has_value(), term);
                    self->SetRange(std::move(found), term);
                  });
 }
 
-void ChainReader::CheckShortRange(Range range, Term term) {
+void ChainReader::CheckShortRange(Range range, bool has_objects, Term term) {
+  const auto trimmed = dependencies_.trimmed();
+  if (!trimmed.ok()) return FailRange(trimmed.status());
+  if (range.end < trimmed->NeededEnd(range.asked_for)) {
+    if (!has_objects) {
+      return FailRange(absl::DataLossError(
+          base::StrCat("the objects of ", folder_, " are missing from the archive")));
+    }
+    // The older records remain readable, and reads of the missing ones fail.
+    range.end = range.asked_for;
+    return SetRange(std::move(range), term);
+  }
+  if (!has_objects) return SetRange(std::move(range), term);
+
   const Offset end = range.end;
   FindLostEnd(*dependencies_.store, folder_, end,
               [self = shared_from_this(), found = std::move(range),
                term](const absl::StatusOr<std::optional<Offset>>& lost) mutable {
                 if (!lost.ok()) return self->FailRange(lost.status());
-                // The older records remain readable, and reads of the lost ones fail.
                 if (*lost) found.end = found.asked_for;
                 self->SetRange(std::move(found), term);
               });
@@ -386,6 +398,7 @@ void ChainReader::CheckShortRange(Range range, Term term) {
 
 void ChainReader::SetRange(Range range, Term term) {
   is_finding_range_ = false;
+  if (range.begins_with_loss && dependencies_.on_loss) dependencies_.on_loss();
   {
     const base::MutexLock lock(mutex_);
     if (term == led_term_) range_ = std::move(range);

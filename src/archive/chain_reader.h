@@ -24,6 +24,7 @@
 #include "archive/chain_end.h"
 #include "archive/chain_start.h"
 #include "archive/listed_chain.h"
+#include "archive/trimmed_range.h"
 #include "base/mutex.h"
 #include "env/clock.h"
 #include "env/executor.h"
@@ -45,6 +46,9 @@ class ChainReader : public std::enable_shared_from_this<ChainReader> {
     std::shared_ptr<BlockCache> cache;  // shared with the other partitions
     // OK if the store is this cluster's archive; nullopt if not known yet. Called on the loop.
     std::function<std::optional<absl::Status>()> check_store;
+    TrimmedRangeSource trimmed = NothingTrimmed;
+    // Called on the loop when the chain turns out to have lost its oldest records. May be empty.
+    std::function<void()> on_loss = {};
   };
   // `folder`: ChainFolder.
   ChainReader(Dependencies dependencies, std::string folder);
@@ -134,7 +138,7 @@ class ChainReader : public std::enable_shared_from_this<ChainReader> {
   void FindRangeStart(const ListedChain& first_page, Offset disk_start, Term term);
   void FindRangeEnd(Range range, Term term);
   // The chain ends before the disk's start.
-  void CheckShortRange(Range range, Term term);
+  void CheckShortRange(Range range, bool has_objects, Term term);
   void SetRange(Range range, Term term);
   void FailRange(const absl::Status& why);
   void ForgetRange();

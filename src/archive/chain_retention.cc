@@ -25,7 +25,7 @@ constexpr int64_t kOfflineRecheckMs = 600'000;
 // An object dated further in the future was written with a wrong clock, and must still expire.
 constexpr int64_t kMaxFutureMs = 86'400'000;
 // How often the chain is compared with its start marker: normally, and while records are missing,
-// because an operator may restore them or accept the loss.
+// because an operator may restore them or accept the loss. The latter also applies after uploads.
 constexpr int64_t kLossCheckMs = 86'400'000;
 constexpr int64_t kLossRecheckMs = 600'000;
 // The minimum interval between markers for deleted records. Some clients delete twice a minute.
@@ -51,13 +51,18 @@ bool ChainRetention::IsDue(const log::RetentionPolicy& policy, const LogExtent& 
   if (NowMs() < not_before_ms_) return false;
   // Only a retention limit needs an oldest object that is offline.
   if (is_oldest_offline_ && !HasLimit(policy)) return NowMs() >= next_check_ms_;
-  if (!oldest_ || removed_oldest_ || !removal_.ok() || NowMs() >= next_check_ms_) return true;
+  if (!oldest_ || removed_oldest_ || !removal_.ok() || IsCheckDue(extent)) return true;
   const ObjectSummary& oldest = oldest_->summary;
   const bool is_deleted = oldest.end.offset <= policy.deleted_before;
   if (policy.ms < 0 && policy.bytes < 0 && !is_deleted) return false;
   if (NowMs() >= heir_ms_) return true;
   if (oldest_->is_last) return *extent.chain_end > oldest.end.offset;
   return IsExpired(oldest, policy, extent);
+}
+
+bool ChainRetention::IsCheckDue(const LogExtent& extent) const {
+  const bool has_grown = extent.chain_end > checked_end_;
+  return NowMs() >= next_check_ms_ || (has_grown && NowMs() >= checked_ms_ + kLossRecheckMs);
 }
 
 bool ChainRetention::IsExpired(const ObjectSummary& object, const log::RetentionPolicy& policy,
@@ -99,9 +104,12 @@ void ChainRetention::Work(const log::RetentionPolicy& policy, const LogExtent& e
   done_ = std::move(done);
   has_limit_ = HasLimit(policy);
   if (const auto start = DeletionToMark(policy, extent)) return MarkDeletion(*start);
-  const bool is_outdated = !oldest_ || removed_oldest_ || oldest_->is_last ||
-                           NowMs() >= std::min(next_check_ms_, heir_ms_);
-  if (is_outdated) return FindOldest();
+  if (!oldest_ || removed_oldest_ || oldest_->is_last || IsCheckDue(extent) ||
+      NowMs() >= heir_ms_) {
+    checked_ms_ = NowMs();
+    checked_end_ = extent.chain_end.value_or(Offset());
+    return FindOldest();
+  }
   if (!oldest_->summary.is_link()) return ListCandidates(policy, extent);
   // Without the link, objects that were inherited since the last check would never be removed.
   CheckInheritance(*oldest_, [self = shared_from_this(), policy](bool inherits) {

@@ -4,9 +4,9 @@
 // The last object is never deleted, because the next one continues from its end.
 //
 // It advances the start marker (chain_start.h) before it deletes, so a crash leaves gaps only
-// before the marker. Once a day it compares the chain with the marker, to detect external
-// deletions. The marker also covers records that a client has deleted, so that a restore omits
-// them.
+// before the marker. Once a day, and more often while the chain grows, it compares the chain with
+// the marker, to detect external deletions. The marker also covers records that a client has
+// deleted, so that a restore omits them.
 //
 // For a restored partition it also deletes the linked objects, if this cluster has inherited them.
 //
@@ -70,6 +70,11 @@ class ChainRetention : public std::enable_shared_from_this<ChainRetention> {
   void Work(const log::RetentionPolicy& policy, const LogExtent& extent,
             absl::AnyInvocable<void(absl::Status)> done);
 
+  // Compares the chain with its marker soon, because a reader has found a loss.
+  void SuspectLoss() {
+    if (!missing_) next_check_ms_ = not_before_ms_ = 0;
+  }
+
   // True while IsDue is false only because a step is running, or the next one is delayed.
   bool is_waiting() const { return busy_ || NowMs() < not_before_ms_; }
   uint64_t removed() const { return removed_; }
@@ -99,6 +104,7 @@ class ChainRetention : public std::enable_shared_from_this<ChainRetention> {
   };
 
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
+  bool IsCheckDue(const LogExtent& extent) const;
   // The next start marker after a client has deleted records, or nullopt if none is due.
   std::optional<Offset> DeletionToMark(const log::RetentionPolicy& policy,
                                        const LogExtent& extent) const;
@@ -140,6 +146,8 @@ class ChainRetention : public std::enable_shared_from_this<ChainRetention> {
   bool has_limit_ = false;  // in the policy of the running step
   int64_t not_before_ms_ = 0;
   int64_t next_check_ms_ = 0;   // the next check for external deletions
+  int64_t checked_ms_ = 0;      // the last one
+  Offset checked_end_;          // the chain's end at that time
   int64_t next_marker_ms_ = 0;  // the earliest next marker for deleted records
   int64_t heir_ms_ = 0;         // the next check for an inheritance
   int links_ = 0;               // followed by the current FindOldest

@@ -1,8 +1,12 @@
 """losses_test.py CAIRN [TEST]: what readers, `verify` and `restore` do after the archive has
 lost or damaged an object."""
 
+import shutil
+import signal
 import sys
+import tempfile
 import unittest
+from pathlib import Path
 
 from harness import Cairn, Lab, wait_until
 
@@ -41,10 +45,77 @@ class LossesTest(unittest.TestCase):
             self.cluster.fails(*restore, saying="has lost its newest records")
             self.assertEqual(self.cluster.run_until_ok("consume", name).split(), ["first", "second"])
 
-        self.write("events", "fourth")
+        self.cluster.run("produce", "events", stdin="fourth")
+        self.cluster.run_until_ok("archive", "status", "events", saying="events --partition 0 --before 3`")
         self.assertFalse(newest.exists(), "a skip would pass the loss off as an expiry")
         self.cluster.run("topic", "delete-records", "events", "--before", "3", "--yes")
+        self.cluster.run_until_ok("archive", "flush", "events")
         self.assertEqual(self.cluster.run_until_ok("consume", "events").split(), ["fourth"])
+
+    def save(self, directory):
+        """Returns a copy of the directory, which is made while the node is stopped."""
+        self.cluster.nodes[0].stop(signal.SIGTERM)
+        copy = shutil.copytree(directory, tempfile.mkdtemp(dir=self.cluster.lab.directory), dirs_exist_ok=True)
+        self.cluster.start_all()
+        return copy
+
+    def restart_from(self, copy, directory):
+        self.cluster.nodes[0].stop(signal.SIGTERM)
+        shutil.rmtree(directory)
+        shutil.copytree(copy, directory)
+        self.cluster.start_all()
+
+    def test_an_incomplete_copy_of_the_store_hides_nothing_and_can_be_completed(self):
+        tiered = ("--segment-ms", "1s", "--local-retention-ms", "1s")
+        self.cluster.run("topic", "create", "short", *tiered)
+        self.write("short", "first")
+        incomplete = self.save(self.store)
+        self.cluster.run("topic", "create", "absent", *tiered)
+        for topic, text in (("short", "second"), ("absent", "first"), ("absent", "second")):
+            self.write(topic, text)
+        for topic in ("short", "absent"):
+            self.cluster.run_until_ok("archive", "status", topic, saying="on disks from 2")
+        complete = self.save(self.store)
+
+        self.restart_from(incomplete, self.store)
+        for topic in ("short", "absent"):
+            self.cluster.run_until_ok("archive", "status", topic, saying="lacks the archived records")
+            self.cluster.run("produce", topic, stdin="third")
+            self.cluster.fails("consume", topic, saying="archive")
+        wait_until(lambda: "archive is incomplete" in self.cluster.attempt("cluster", "why").stdout, "it is reported")
+
+        for chain in Path(complete).glob("*/topics"):
+            shutil.copytree(chain, self.store / chain.relative_to(complete), dirs_exist_ok=True)
+        for topic in ("short", "absent"):
+            self.cluster.run_until_ok("archive", "flush", topic)
+            self.assertEqual(self.cluster.run_until_ok("consume", topic).split(), ["first", "second", "third"])
+        self.cluster.lab.start("verify", [CAIRN, "archive", "verify", "--archive-url", self.url]).await_output("intact")
+
+    def test_consumers_get_no_record_of_another_history(self):
+        self.cluster.run("topic", "create", "events", "--segment-ms", "1s")
+        self.write("events", "shared")
+        snapshot = self.save(self.cluster.data_directory())
+        for _ in range(4):
+            self.write("events", "discarded")
+        self.restart_from(snapshot, self.cluster.data_directory())
+        self.cluster.run_until_ok("archive", "status", "events", saying="snapshot")
+
+        self.cluster.run("produce", "events", stdin="expired")
+        self.cluster.run("topic", "alter", "events", "--retention-ms", "1s")
+        self.cluster.run_until_ok("archive", "status", "events", saying="on disks from 2")
+        self.cluster.run("topic", "alter", "events", "--retention-ms", "1d")
+        self.cluster.run("produce", "events", stdin="new")
+        self.assertEqual(self.cluster.run_until_ok("consume", "events").split(), ["new"])
+
+    def test_a_failed_read_reports_the_loss_of_a_topic_without_retention(self):
+        self.cluster.run("topic", "create", "events", "--segment-ms", "1s", "--local-retention-ms", "1s")
+        self.write("events", "first")
+        self.write("events", "second")
+        self.cluster.run_until_ok("archive", "status", "events", saying="B from 0.*on disks from 2")
+        (oldest,) = self.store.glob(f"*/topics/events~*/0/{0:020}")
+        oldest.unlink()
+        self.cluster.fails("consume", "events", saying="missing from the archive")
+        self.cluster.run_until_ok("archive", "status", "events", saying="lost the oldest records")
 
     def test_verify_reports_a_lifecycle_rule_that_has_also_deleted_the_marker(self):
         self.cluster.run("topic", "create", "events")

@@ -15,13 +15,14 @@ std::shared_ptr<archive::ChainReader> ArchiveReads::Find(GroupId group, const st
   if (stopped_) return nullptr;
   std::shared_ptr<archive::ChainReader>& reader = readers_[group];
   if (reader == nullptr) {
-    reader = std::make_shared<archive::ChainReader>(
-        archive::ChainReader::Dependencies{.store = dependencies_.store,
-                                           .clock = dependencies_.clock,
-                                           .loop = dependencies_.loop,
-                                           .cache = cache_,
-                                           .check_store = dependencies_.check_store},
-        folder);
+    archive::ChainReader::Dependencies with{.store = dependencies_.store,
+                                            .clock = dependencies_.clock,
+                                            .loop = dependencies_.loop,
+                                            .cache = cache_,
+                                            .check_store = dependencies_.check_store};
+    if (dependencies_.trimmed) with.trimmed = std::bind_front(dependencies_.trimmed, group);
+    if (dependencies_.on_loss) with.on_loss = std::bind_front(dependencies_.on_loss, group);
+    reader = std::make_shared<archive::ChainReader>(std::move(with), folder);
   }
   return reader;
 }
@@ -95,6 +96,16 @@ Offset ArchiveReads::ArchivedEnd(GroupId group) const {
   const base::MutexLock lock(mutex_);
   const auto found = archived_ends_.find(group);
   return found == archived_ends_.end() ? Offset() : found->second;
+}
+
+void ArchiveReads::SetConflicts(std::set<GroupId> groups) {
+  const base::MutexLock lock(mutex_);
+  conflicts_ = std::move(groups);
+}
+
+bool ArchiveReads::HasConflict(GroupId group) const {
+  const base::MutexLock lock(mutex_);
+  return conflicts_.contains(group);
 }
 
 bool ArchiveReads::is_stopped() const {

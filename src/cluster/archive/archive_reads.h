@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
@@ -35,6 +36,9 @@ class ArchiveReads : public std::enable_shared_from_this<ArchiveReads> {
     env::Executor* loop;  // the store's executor
     size_t cache_bytes;
     std::function<std::optional<absl::Status>()> check_store;  // see archive::ChainReader
+    // Likewise. Both may be empty.
+    std::function<absl::StatusOr<archive::TrimmedRange>(GroupId)> trimmed = {};
+    std::function<void(GroupId)> on_loss = {};
   };
   explicit ArchiveReads(Dependencies dependencies);
   ~ArchiveReads();
@@ -67,6 +71,9 @@ class ArchiveReads : public std::enable_shared_from_this<ArchiveReads> {
   // Sets the archived end of each group that this node leads.
   void SetArchivedEnds(std::map<GroupId, Offset> ends);
   Offset ArchivedEnd(GroupId group) const;  // 0: not known
+  // Sets the led groups whose archive has other records than their log.
+  void SetConflicts(std::set<GroupId> groups);
+  bool HasConflict(GroupId group) const;
 
   // Bytes read from the store.
   uint64_t read_bytes() const { return cache_->added_bytes(); }
@@ -94,6 +101,7 @@ class ArchiveReads : public std::enable_shared_from_this<ArchiveReads> {
   mutable base::Mutex mutex_;
   bool stopped_ CAIRN_GUARDED_BY(mutex_) = false;
   std::map<GroupId, Offset> archived_ends_ CAIRN_GUARDED_BY(mutex_);
+  std::set<GroupId> conflicts_ CAIRN_GUARDED_BY(mutex_);
   // Shared with the partitions, which keep them.
   Readers readers_ CAIRN_GUARDED_BY(mutex_);
 };

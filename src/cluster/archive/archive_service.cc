@@ -5,6 +5,7 @@
 
 #include "base/error_info.h"
 #include "base/gather.h"
+#include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/producer_trail.h"
 #include "broker/schema_topic.h"
@@ -82,7 +83,27 @@ ArchiveService::ArchiveService(Dependencies dependencies)
                                      .clock = dependencies_.clock,
                                      .loop = dependencies_.loop,
                                      .cache_bytes = dependencies_.cache_bytes,
-                                     .check_store = [this] { return CheckStore(); }})) {}
+                                     .check_store = [this] { return CheckStore(); },
+                                     .trimmed = TrimmedRanges(),
+                                     .on_loss =
+                                         [this, stopped = scope_.stop_flag()](GroupId group) {
+                                           if (!*stopped && work_.contains(group))
+                                             work_.at(group).retention->SuspectLoss();
+                                         }})) {}
+
+std::function<absl::StatusOr<archive::TrimmedRange>(GroupId)> ArchiveService::TrimmedRanges()
+    const {
+  return [node = dependencies_.node,
+          stopped = scope_.stop_flag()](GroupId group) -> absl::StatusOr<archive::TrimmedRange> {
+    if (*stopped) return ShuttingDown();
+    CAIRN_RETURN_IF_ERROR(node->gate().CheckCaughtUp());
+    const auto view = node->metadata();
+    const PartitionInfo* const partition = view->metadata.FindPartition(group);
+    if (partition == nullptr) return archive::TrimmedRange();
+    return archive::TrimmedRange{.deleted_before = partition->deleted_before,
+                                 .archived_end = partition->archived_end};
+  };
+}
 
 void ArchiveService::Start() {
   dependencies_.node->SetArchiveReads(reads_);
@@ -281,9 +302,9 @@ ArchiveService::Work ArchiveService::MakeWork(
       .reader = shard.reader != nullptr ? shard.reader : shard.disk,
       .producers = broker::ContinueProducers,
       .prove_lead = prove_lead,
-      .list_topic = [registrar = registrar_.get(), id = spec.topic.id](TopicRegistrar::Done done) {
-        registrar->Register(id, std::move(done));
-      }};
+      .list_topic = [registrar = registrar_.get(), id = spec.topic.id](
+                        TopicRegistrar::Done done) { registrar->Register(id, std::move(done)); },
+      .trimmed = std::bind_front(TrimmedRanges(), spec.group)};
   const auto shares_origin = [node = dependencies_.node, group = spec.group] {
     return SharesOrigin(node->metadata()->metadata, group);
   };

@@ -117,6 +117,8 @@ class ArchiveService : public std::enable_shared_from_this<ArchiveService> {
   };
 
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
+  // The function may outlive the service.
+  std::function<absl::StatusOr<archive::TrimmedRange>(GroupId)> TrimmedRanges() const;
   void Tick();
   void Check();
   // Checks the store again soon, because an object could not be written.

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -77,7 +78,7 @@ void ArchiveService::Count(const archive::ArchiverStatus& before,
   totals_.objects += after.objects - before.objects;
   totals_.bytes += after.bytes - before.bytes;
   if (scope_.stopped()) return;
-  if (!after.trouble.ok() && !after.conflict) CheckSoon();
+  if (!after.trouble.ok() && !after.conflict && !after.is_short) CheckSoon();
   if (after.objects > before.objects) check_backoff_ms_.Reset();
   const std::string words(after.trouble.message());
   if (after.conflict && !before.conflict) {
@@ -96,21 +97,25 @@ void ArchiveService::Publish() {
   totals_.lag_ms = 0;
   totals_.failing_ms = 0;
   totals_.waiting_bytes = 0;
-  totals_.conflicts = 0;
   totals_.missing = 0;
+  totals_.short_chain = absl::OkStatus();
   totals_.removal = topics_->removal();
 
   auto archived = std::make_shared<Archived>();
   std::map<GroupId, Offset> ends;
+  std::set<GroupId> conflicts;
   for (const auto& [group, work] : work_) {
     const archive::ArchiverStatus status = work.archiver->status();
     ends.emplace_hint(ends.end(), group, status.archived_end.value_or(Offset()));
     totals_.lag_ms = std::max(totals_.lag_ms, status.waiting_ms);
     if (!status.trouble.ok()) totals_.failing_ms = std::max(totals_.failing_ms, status.waiting_ms);
     totals_.waiting_bytes += status.waiting_bytes;
-    totals_.conflicts += status.conflict ? 1 : 0;
+    if (status.conflict) conflicts.insert(group);
 
-    if (const auto& missing = work.retention->missing()) {
+    if (status.is_short) {
+      totals_.short_chain.Update(status.trouble);
+      ++totals_.missing;
+    } else if (const auto& missing = work.retention->missing()) {
       if (totals_.missing == 0) {
         totals_.lost = InWords(*missing, dependencies_.node->metadata()->metadata.GroupText(group));
       }
@@ -125,7 +130,9 @@ void ArchiveService::Publish() {
   totals_.cache_hits = reads_->cache_hits();
   totals_.cache_bytes = reads_->cache().bytes();
   totals_.waiting_downloads = reads_->cache().waiting();
+  totals_.conflicts = conflicts.size();
   reads_->SetArchivedEnds(std::move(ends));
+  reads_->SetConflicts(std::move(conflicts));
   ReportUploads();
 
   const base::MutexLock lock(mutex_);

@@ -21,6 +21,11 @@ absl::Status ArchiveStatus::CheckUploads(int64_t delay_ms) const {
     return absl::FailedPreconditionError(
         base::StrCat("the archive has conflicting records for ", conflicts, " partitions: ", why));
   }
+  if (!short_chain.ok()) {
+    return absl::DataLossError(base::StrCat(
+        "the archive is incomplete for ", missing,
+        missing == 1 ? " partition: " : " partitions: ", base::StdView(short_chain.message())));
+  }
   if (missing > 0) {
     return absl::DataLossError(base::StrCat(
         "for ", missing, missing == 1 ? " partition" : " partitions",

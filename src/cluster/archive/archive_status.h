@@ -13,11 +13,12 @@ struct ArchiveStatus {
   int64_t lag_ms = 0;      // the longest wait of a record in the led partitions
   int64_t failing_ms = 0;  // the same, in partitions whose last write failed
   uint64_t waiting_bytes = 0;
-  uint64_t conflicts = 0;  // partitions whose archive has different records
-  uint64_t missing = 0;    // partitions whose archive has lost its oldest records
-  std::string lost;        // describes the first such partition
-  absl::Status removal;    // why the store refuses to remove expired objects
-  uint64_t objects = 0;    // written since the node started
+  uint64_t conflicts = 0;    // partitions whose archive has different records
+  uint64_t missing = 0;      // partitions whose archive has lost its oldest or newest records
+  std::string lost;          // describes the first that has lost its oldest records
+  absl::Status short_chain;  // describes the first that has lost its newest records
+  absl::Status removal;      // why the store refuses to remove expired objects
+  uint64_t objects = 0;      // written since the node started
   uint64_t bytes = 0;
   uint64_t read_bytes = 0;  // old records read for consumers
   uint64_t read_blocks = 0;

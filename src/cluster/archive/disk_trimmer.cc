@@ -6,6 +6,7 @@
 #include "archive/log_match.h"
 #include "cluster/archive/archive_folder.h"
 #include "cluster/node/node.h"
+#include "cluster/plan/commands/features.h"
 #include "cluster/replicas/retention.h"
 #include "consensus/raft/raft_replica.h"
 #include "env/ownership.h"
@@ -46,6 +47,7 @@ void DiskTrimmer::Choose(const Metadata& metadata) {
 
 void DiskTrimmer::Poll() {
   CAIRN_DCHECK_ON(*dependencies_.loop);
+  RecordEnds();
   if (stopped_ || !due_.empty() || under_way_ > 0) return;
   const int64_t now_ms = dependencies_.clock->MonotonicNs() / 1'000'000;
   int64_t interval_ms = dependencies_.interval_ms;
@@ -113,7 +115,10 @@ void DiskTrimmer::OnFound(const Due& due,
       const Offset limit = std::min(due.before, end.offset);
       hosted->partition->TrimBefore(log->RetentionStart(due.policy, limit), due.policy);
     }
-    self->dependencies_.loop->Post([self, due, continues] { self->End(due, continues); });
+    self->dependencies_.loop->Post([self, due, continues, group = hosted->spec.group, end] {
+      if (continues.ok()) self->unrecorded_ends_[group] = end.offset;
+      self->End(due, continues);
+    });
   });
 }
 
@@ -121,6 +126,37 @@ void DiskTrimmer::End(const Due& due, const absl::Status& status) {
   due.duty->Report(status);
   --under_way_;
   TrimSome();
+  if (under_way_ == 0) RecordEnds();
+}
+
+// A trim does not wait for this, because it must also free a disk that is too full for commands.
+void DiskTrimmer::RecordEnds() {
+  if (stopped_ || is_recording_ || unrecorded_ends_.empty()) return;
+  const auto view = dependencies_.node->metadata();
+  const Metadata& metadata = view->metadata;
+  // The command would prevent the rollback of an upgrade.
+  if (std::max(metadata.feature_level, metadata.used_features.level) < feature::kArchivedEnds.level)
+    return;
+
+  std::erase_if(unrecorded_ends_, [&metadata](const auto& one) {
+    const PartitionInfo* const partition = metadata.FindPartition(one.first);
+    return partition == nullptr || partition->archived_end >= one.second;
+  });
+  RecordArchivedEnds command;
+  for (const auto& [group, end] : unrecorded_ends_) {
+    if (command.places.size() == RecordArchivedEnds::kMaxPlaces) break;
+    command.places.push_back({TopicOf(group), PartitionOf(group), end});
+  }
+  if (command.places.empty()) return;
+
+  is_recording_ = true;
+  // An end stays in the map until the metadata has it, so the next poll repeats a failed command.
+  dependencies_.node->commands().Run(
+      std::move(command),
+      env::On(*dependencies_.loop,
+              [self = shared_from_this()](const absl::StatusOr<CommandResult>& /*result*/) {
+                self->is_recording_ = false;
+              }));
 }
 
 }  // namespace cairn::cluster

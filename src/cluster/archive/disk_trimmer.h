@@ -3,7 +3,7 @@
 //
 // The trimmer relies on no report and no cached state. It removes records only when the archive's
 // last object ends with an entry that the local log has, too. While the store is unreachable, the
-// disk keeps all records.
+// disk keeps all records. Afterwards it records the archive's end in the metadata (docs/adr/0103).
 //
 // Belongs to the executor on which the store answers. Lives in a shared_ptr, which requests to the
 // store keep.
@@ -66,6 +66,7 @@ class DiskTrimmer : public std::enable_shared_from_this<DiskTrimmer> {
   void Trim(const Due& due, const broker::HostedReplica& hosted);
   void OnFound(const Due& due, const absl::StatusOr<std::optional<archive::LastObject>>& last);
   void End(const Due& due, const absl::Status& status);
+  void RecordEnds();
 
   const Dependencies dependencies_;
   bool stopped_ = false;
@@ -73,6 +74,8 @@ class DiskTrimmer : public std::enable_shared_from_this<DiskTrimmer> {
   std::map<GroupId, std::shared_ptr<telemetry::DutyItem>> duties_;  // of the last round
   std::deque<Due> due_;
   int under_way_ = 0;
+  std::map<GroupId, Offset> unrecorded_ends_;
+  bool is_recording_ = false;
 };
 
 }  // namespace cairn::cluster

@@ -44,6 +44,22 @@ bool NeedsMarkers(const broker::HostedReplica& local, const archive::ChainReader
   return !local.replica->is_leader() || archive.StartMovesElsewhere();
 }
 
+// For an archive that has other records than the log: whether the log begins in the archive.
+// Errors: UNAVAILABLE if it may, but the records before `disk_start` are not known to be the log's.
+absl::StatusOr<bool> BeginsInConflictingArchive(const Metadata& metadata, GroupId group,
+                                                Offset disk_start) {
+  const Topic* const topic = metadata.FindTopic(TopicOf(group));
+  const PartitionInfo* const partition = metadata.FindPartition(group);
+  if (partition == nullptr) return false;
+  const bool may_be_trimmed =
+      broker::HasLocalRetention(topic->settings) || topic->settings.was_trimmed;
+  if (!may_be_trimmed && topic->restored_from.empty()) return false;
+  if (disk_start <= std::max(partition->archived_end, partition->first_offset)) return true;
+  return base::MakeError(absl::StatusCode::kUnavailable,
+                         "the archive has other records than the log; see `cairn archive status`",
+                         base::reason::kArchiveUnreachable);
+}
+
 }  // namespace
 
 NodePartition::NodePartition(NodeCore& core, PartitionRoutes& routes, std::string name,
@@ -233,12 +249,16 @@ absl::StatusOr<std::shared_ptr<archive::ChainReader>> NodePartition::Archive(
       (disk_start <= local.spec.first_offset && !restored) || broker::IsInternalName(topic.name)) {
     return nullptr;
   }
-  base::MutexLock lock(mutex_);
-  if (archive_ == nullptr) {
-    if (const auto reads = core_.archive_reads()) {
-      archive_ = reads->Find(group_, ArchiveFolder(core_.cluster_id(), local.spec));
-    }
+  const auto reads = core_.archive_reads();
+  if (reads != nullptr && reads->HasConflict(group_)) {
+    CAIRN_ASSIGN_OR_RETURN(
+        const bool is_needed,
+        BeginsInConflictingArchive(core_.metadata()->metadata, group_, disk_start));
+    if (!is_needed) return nullptr;
   }
+  base::MutexLock lock(mutex_);
+  if (archive_ == nullptr && reads != nullptr)
+    archive_ = reads->Find(group_, ArchiveFolder(core_.cluster_id(), local.spec));
   if (archive_ != nullptr) {
     if (local.replica->is_leader()) archive_->NoteLeadership(local.replica->published_term());
     return archive_;
@@ -350,7 +370,12 @@ absl::StatusOr<broker::FetchResult> NodePartition::ReadArchived(const broker::Ho
 
   CAIRN_ASSIGN_OR_RETURN(auto batches, archive.Read(result.from, max_bytes));
   if (!batches || batches->empty()) return result;
-  result.from = from;
+  // The disk has the later records, and after a conflict they differ from the archived ones.
+  std::erase_if(*batches, [disk_start](const log::Entry& batch) {
+    return batch.header.base_offset >= disk_start;
+  });
+  result.from = batches->empty() ? disk_start : from;
+  if (batches->empty()) return result;
   result.entries = *std::move(batches);
   if (isolation_ == broker::Isolation::kCommitted) log::HideAborted(result.entries, nullptr);
   // Archived records are committed, even if this replica does not know that yet.

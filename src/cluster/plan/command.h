@@ -388,13 +388,37 @@ struct SetProducerBase {
   friend bool operator==(const SetProducerBase&, const SetProducerBase&) = default;
 };
 
+// Raises PartitionInfo::archived_end. A topic that was deleted meanwhile changes nothing. Errors:
+// NOT_FOUND with UNKNOWN_PARTITION.
+struct RecordArchivedEnds {
+  static constexpr size_t kMaxPlaces = 1'000;
+  struct Place {
+    TopicNumber topic;
+    PartitionId partition;
+    Offset end;
+
+    static void Fields(auto& self, auto& v) {
+      v("topic", self.topic);
+      v("partition", self.partition);
+      v("end", self.end);
+    }
+    friend bool operator==(const Place&, const Place&) = default;
+  };
+  std::vector<Place> places;
+
+  static constexpr std::string_view kName = "record_archived_ends";
+  Feature Needs() const { return feature::kArchivedEnds; }
+  static void Fields(auto& self, auto& v) { v("partitions", self.places, field::List(kMaxPlaces)); }
+  friend bool operator==(const RecordArchivedEnds&, const RecordArchivedEnds&) = default;
+};
+
 using Command =
     std::variant<InitCluster, RegisterNode, UpdateNode, SetNodeState, RemoveNode, CreateTopic,
                  AlterTopic, DeleteTopic, SetReplicas, AllocateProducerIds, ChangeSettings,
                  SetAccessPolicy, NameArchive, AddPartitions, DeleteRecords, SetUser, DeleteUser,
                  SetFeatureLevel, Reassign, ConfigureNode, ChangeAcls, SetQuota, ConfigureGroup,
                  Unpin, RecordVoters, RecoverPartitions, LeaseStop, RetireRecoveries, RecordGap,
-                 SetClusterIdentity, SetProducerBase>;
+                 SetClusterIdentity, SetProducerBase, RecordArchivedEnds>;
 
 inline bool AddsPartitions(const Command& command) {
   const auto* const alter = std::get_if<AlterTopic>(&command);

@@ -207,6 +207,8 @@ struct PartitionInfo {
   base::OffsetSpans gaps = {};
   // The end of the records that a restore has copied, or is copying (docs/adr/0077); 0: none.
   Offset restored_end = {};
+  // Where the archive ended when a replica last removed archived records (docs/adr/0103).
+  Offset archived_end = {};
   Replacement replacement = {};
 
   // Sets `replicas`, and keeps `founders` and `replacement` in step.
@@ -223,6 +225,7 @@ struct PartitionInfo {
     v("recovery", self.recovery, field::IfSet());
     v("gaps", self.gaps, field::List(kMaxRecordedGaps).IfSet());
     v("restored_end", self.restored_end, field::IfSet());
+    v("archived_end", self.archived_end, field::IfSet());
   }
   friend bool operator==(const PartitionInfo&, const PartitionInfo&) = default;
 };

@@ -152,6 +152,7 @@ std::vector<StoredSample> StoredSamples() {
     Do(identified, command);
   }
   samples.emplace_back(identified);
+  samples.emplace_back(Command(RecordArchivedEnds{{{full, PartitionId(1), Offset(28)}}}));
   return samples;
 }
 

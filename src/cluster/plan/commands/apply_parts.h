@@ -29,6 +29,7 @@ ApplyResult ApplyTo(Metadata& metadata, const AlterTopic& c);
 ApplyResult ApplyTo(Metadata& metadata, const AddPartitions& c);
 ApplyResult ApplyTo(Metadata& metadata, const DeleteRecords& c);
 ApplyResult ApplyTo(Metadata& metadata, const RecordGap& c);
+ApplyResult ApplyTo(Metadata& metadata, const RecordArchivedEnds& c);
 ApplyResult ApplyTo(Metadata& metadata, const DeleteTopic& c);
 ApplyResult ApplyTo(Metadata& metadata, const Reassign& c);
 ApplyResult ApplyTo(Metadata& metadata, const Unpin& c);

@@ -222,17 +222,30 @@ ApplyResult ApplyTo(Metadata& metadata, const AddPartitions& c) {
   return Store(metadata, std::move(topic));
 }
 
-ApplyResult ApplyTo(Metadata& metadata, const DeleteRecords& c) {
+// Raises `stored` in the partition of each place to the place's `offset`.
+template <typename Place>
+ApplyResult RaiseOffsets(Metadata& metadata, const std::vector<Place>& places,
+                         Offset Place::*offset, Offset PartitionInfo::*stored) {
   std::map<TopicNumber, Topic> changed;
-  for (const DeleteRecords::Place& place : c.places) {
+  for (const Place& place : places) {
     const auto topic = metadata.topics.find(place.topic);
     if (topic == metadata.topics.end()) continue;
     const auto copy = changed.try_emplace(place.topic, topic->second).first;
     CAIRN_ASSIGN_OR_RETURN(PartitionInfo * partition, FindPartition(copy->second, place.partition));
-    partition->deleted_before = std::max(partition->deleted_before, place.before);
+    partition->*stored = std::max(partition->*stored, place.*offset);
   }
   for (auto& [number, topic] : changed) metadata.topics.Set(number, std::move(topic));
   return CommandResult{};
+}
+
+ApplyResult ApplyTo(Metadata& metadata, const DeleteRecords& c) {
+  return RaiseOffsets(metadata, c.places, &DeleteRecords::Place::before,
+                      &PartitionInfo::deleted_before);
+}
+
+ApplyResult ApplyTo(Metadata& metadata, const RecordArchivedEnds& c) {
+  return RaiseOffsets(metadata, c.places, &RecordArchivedEnds::Place::end,
+                      &PartitionInfo::archived_end);
 }
 
 ApplyResult ApplyTo(Metadata& metadata, const RecordGap& c) {

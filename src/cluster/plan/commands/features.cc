@@ -49,6 +49,7 @@ Feature StoredFeatureOf(const Topic& topic) {
     if (partition.deleted_before != Offset()) stored = Newer(stored, feature::kDeleteRecords);
     if (!partition.gaps.empty()) stored = Newer(stored, feature::kRecordedGaps);
     if (partition.restored_end != Offset()) stored = Newer(stored, feature::kRestoredPositions);
+    if (partition.archived_end != Offset()) stored = Newer(stored, feature::kArchivedEnds);
     if (partition.pinned_ms != 0) stored = Newer(stored, feature::kPins);
     if (!partition.recorded.voters.empty()) stored = Newer(stored, feature::kOnlineRecovery);
   }

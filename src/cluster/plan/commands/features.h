@@ -92,6 +92,7 @@ inline constexpr Feature kWithheldTopics{8, "assignments without the topics of a
 inline constexpr Feature kOffsetsArrival{8, "asking whether a transaction's offsets have arrived"};
 inline constexpr Feature kClientLists{8, "listing clients"};
 inline constexpr Feature kLeaderRacks{8, "preferred racks for leaders"};
+inline constexpr Feature kArchivedEnds{8, "recording how far the archive reaches"};
 }  // namespace feature
 
 // The feature with the higher level; `a` if the levels are equal.
