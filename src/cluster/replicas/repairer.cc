@@ -22,6 +22,7 @@ namespace {
 
 // A log that changes under each attempt is left alone for a while.
 constexpr int kMostPreparations = 1'000;
+constexpr const char* kNoSource = "there is no other replica to refetch it from";
 
 using Progress = log::SegmentRepair::Progress;
 
@@ -38,6 +39,20 @@ bool HasAllRecords(env::FileSystem& fs, const log::RepairTarget& target) {
   return header.ok() && header->format < log::kCleanedStoreFormat;
 }
 
+// Where the log could begin without its first damage, if all records in there have been deleted.
+std::optional<log::LogStart> FindStartAfterDeletedDamage(GroupId group, const log::Log& log) {
+  const std::vector<log::Damage> damages = log.damages();
+  if (group == kControllerGroup || damages.empty()) return std::nullopt;
+  const log::Damage& damage = *std::ranges::min_element(damages, {}, &log::Damage::first_offset);
+  const bool is_deleted =
+      damage.first_offset < log.start_offset() && damage.end_offset <= log.start_offset();
+  if (!is_deleted || damage.end_index == Index() || damage.end_index >= log.end_index())
+    return std::nullopt;
+  const auto term = log.TermAt(damage.end_index - 1);
+  if (!term.ok()) return std::nullopt;
+  return log::LogStart{.offset = damage.end_offset, .index = damage.end_index, .term = *term};
+}
+
 std::string DescribeLoss(const consensus::RaftReplica& replica) {
   return replica.went_back()
              ? "it went back in time, and is rebuilt once the other replicas have a leader"
@@ -50,7 +65,6 @@ std::string DescribeLoss(const consensus::RaftReplica& replica) {
 // decides and asks, the reader's executor, which copies, and the log's writer.
 class Repairer::Job : public std::enable_shared_from_this<Job> {
  public:
-  // `sources` is not empty.
   Job(std::shared_ptr<Repairer> owner, Patient patient, std::vector<NodeId> sources)
       : owner_(std::move(owner)), patient_(std::move(patient)), sources_(std::move(sources)) {}
 
@@ -78,7 +92,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
     }
 
     // A removed node may still have an old log, with keys whose deletions were dropped.
-    if (!with.may_lack_records(patient_.group)) return;
+    if (sources_.empty() || !with.may_lack_records(patient_.group)) return;
     const auto is_no_member = [&](NodeId node) {
       return node != kArchive && !members.members().empty() && !members.Contains(node);
     };
@@ -219,6 +233,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
   // ---- on the controller's loop ----
 
   std::string SourceName() const {
+    if (sources_.empty()) return "no other replica";
     const NodeId source = sources_[source_];
     if (source == kArchive) return "the archive";
     return owner_->dependencies_.controller->view()->metadata.NodeText(source);
@@ -226,6 +241,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
 
   void Fetch() {
     CAIRN_DCHECK_ON(owner_->scope_.executor());
+    if (sources_.empty()) return OnLostEverywhere();
     if (sources_[source_] == kArchive) {
       if (!archive_matches_ && owner_->dependencies_.may_lack_records(patient_.group)) {
         return AskAnother(absl::FailedPreconditionError(
@@ -260,18 +276,20 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
     if (is_replica && !absl::IsDataLoss(why)) may_be_intact_elsewhere_ = true;
     if (++source_ == sources_.size()) {
       source_ = 0;
-      if (!may_be_intact_elsewhere_) TolerateDamage();
-      return Finish(absl::UnavailableError(why_));
+      return may_be_intact_elsewhere_ ? Finish(absl::UnavailableError(why_)) : OnLostEverywhere();
     }
     Fetch();
   }
 
-  // Waiting cannot help if the entries are corrupt on every replica, and would stop all writes. A
-  // replica that was opened over the damage does not know its producers, and stays passive.
-  void TolerateDamage() const {
-    const auto hosted = owner_->dependencies_.host->Find(patient_.group);
-    if (hosted == nullptr || hosted->incomplete || patient_.replica == nullptr) return;
-    patient_.loop->Post([replica = patient_.replica] { replica->TolerateDamage(); });
+  // Waiting cannot help if the entries are corrupt on every replica, and would stop all writes.
+  void OnLostEverywhere() {
+    const auto first = FindStartAfterDeletedDamage(patient_.group, *patient_.log);
+    if (first && first->index > repair_->next_index())
+      return TakePruned(*first, patient_.log->start_offset(), "");
+
+    if (patient_.group != kControllerGroup && patient_.replica != nullptr)
+      patient_.loop->Post([replica = patient_.replica] { replica->TolerateDamage(); });
+    Finish(absl::UnavailableError(sources_.empty() ? kNoSource : why_));
   }
 
   // The source has removed the damaged entries by retention or a snapshot, so this log drops them,
@@ -429,8 +447,8 @@ void Repairer::Look() {
     attempts.duty->MarkDue();
     if (job_ != nullptr || attempts.next_ms > now_ms) continue;
     std::vector<NodeId> sources = dependencies_.sources(patient.group);
-    if (sources.empty()) {
-      attempts.words = "there is no other replica to refetch it from";
+    if (sources.empty() && !FindStartAfterDeletedDamage(patient.group, *patient.log)) {
+      attempts.words = kNoSource;
       attempts.duty->Report(absl::FailedPreconditionError(attempts.words));
       continue;
     }

@@ -86,6 +86,23 @@ TEST_F(ScrubbingTest, AnOldBatchThatIsCorruptOnAllReplicasStopsNoWrites) {
   EXPECT_THAT(WhatIsSaidBy(0), testing::HasSubstr("is damaged"));
 }
 
+TEST_F(ScrubbingTest, ABatchThatIsCorruptOnAllReplicasSurvivesRestartsAndCanBeDeleted) {
+  ASSERT_NO_FATAL_FAILURE(CreateFilled({0, 1, 2}));
+  for (size_t number = 0; number < 3; ++number) {
+    ASSERT_TRUE(At(number).Rot(Machine::Rotting::kFirstBatch, "/t~"));
+  }
+  SetInterval(10);
+  ASSERT_TRUE(Within(60, [&] { return Says(0, "not repaired yet"); })) << WhatIsSaidBy(0);
+  for (size_t number = 0; number < 3; ++number) At(number).Crash(false);
+  for (size_t number = 0; number < 3; ++number) At(number).Boot();
+  Pass(30);
+  EXPECT_TRUE(AcceptsWrite()) << WhatIsSaidBy(0);
+
+  ASSERT_OK(Run(cluster::DeleteRecords{{{topic()->number, PartitionId(0), Offset(1)}}}));
+  EXPECT_TRUE(Within(120, [&] { return WhatIsSaidBy(0) == "said:\n"; })) << WhatIsSaidBy(0);
+  EXPECT_TRUE(AcceptsWrite()) << WhatIsSaidBy(0);
+}
+
 TEST_F(ScrubbingTest, MakesOnePassInEachInterval) {
   ASSERT_NO_FATAL_FAILURE(CreateFilled({0, 1, 2}));
   SetInterval(30);
