@@ -23,6 +23,7 @@ from harness import LIMIT_S, Cairn, Lab, wait_until
 from kafka_client import KafkaClient, array, text
 
 OFFSET_COMMIT, FIND_COORDINATOR = 8, 10
+NOT_COORDINATOR = 16
 GROUP, TRANSACTION = b"\0", b"\1"
 
 
@@ -143,6 +144,26 @@ class FailoverTest(unittest.TestCase):
         wait_until(
             lambda: cluster.run("consume", "orders").count("order") == expected, "each committed record is read once"
         )
+
+    def test_a_librdkafka_consumer_reads_if_its_coordinator_moves_during_its_assignment(self):
+        cluster = Cairn(self.lab, "node", 3, without=["secured"])
+        cluster.run("topic", "create", "orders")
+        cluster.run("produce", "orders", stdin="order")
+        cluster.await_settled()
+        for node in cluster.nodes:
+            group = name_coordinated_by(node.port, cluster.node_ids()[node.name], GROUP, node.name)
+
+            def move(*_, node=node, group=group):
+                cluster.run("cluster", "demote", node.name)
+                with contextlib.closing(KafkaClient(node.port, None)) as client:
+                    wait_until(lambda: client.commit(group, "orders") == NOT_COORDINATOR, "the coordinator has moved")
+
+            settings = {"group.id": group, "auto.offset.reset": "earliest", "log_level": 0}
+            with contextlib.closing(Consumer({"bootstrap.servers": cluster.address, **settings})) as consumer:
+                consumer.subscribe(["orders"], on_assign=move)
+                wait_until(lambda: (one := consumer.poll(0.2)) is not None and not one.error(), "it gets the record")
+            cluster.run("cluster", "resume", node.name)
+            cluster.await_settled()
 
     def test_a_coordinator_that_missed_a_new_topic_stores_a_reset_or_rejects_it(self) -> None:
         cluster = Cairn(self.lab, "node", 3, without=["secured"])

@@ -157,6 +157,17 @@ void HidePending(const cluster::MetadataView& view, const Call& call,
   }
 }
 
+// After an error of the whole group, librdkafka looks for the coordinator, but never fetches the
+// offsets again, unless their partitions have this error. Other clients read the group's error
+// first.
+void RequestRepetition(OffsetFetchResponse::Group& group) {
+  for (OffsetFetchResponse::Topic& row : group.topics) {
+    for (OffsetFetchResponse::Partition& one : row.partitions) {
+      if (one.error == 0) one.error = Code(ErrorCode::kUnstableOffsets);
+    }
+  }
+}
+
 // A consumer reads no partition whose offset it cannot fetch, and asks again. Only tools ask for
 // all topics.
 void HideHeldTopics(const cluster::MetadataView& view, const Call& call,
@@ -412,6 +423,10 @@ void Handle(const Services& services, const CallPtr& call, OffsetFetchRequest re
       group = OffsetsOfGroup(*view, *draft.call, asked, entry, error);
       if (stable && entry != nullptr) HidePending(*view, *draft.call, asked, *entry, group);
       HideHeldTopics(*view, *draft.call, asked, group);
+      const bool is_passing = error == ErrorCode::kNotCoordinator ||
+                              error == ErrorCode::kCoordinatorLoading ||
+                              error == ErrorCode::kCoordinatorNotAvailable;
+      if (stable && is_passing) RequestRepetition(group);
     });
     services.groups.With(asked.group, [&services, is_permitted = bool{permitted[i]}, &asked, done](
                                           Coordinator* coordinator, ErrorCode error) {
