@@ -226,8 +226,9 @@ class JoinStream final
     if (finished_) return work;
     const bool ends = broken_ || draining_ || end_status_ || (reads_done_ && !reading_);
     if (ends && session_ != nullptr && !std::exchange(leaving_, true)) {
-      // A client that is sent elsewhere, or needs a new token, continues as the same member.
-      const bool reopens = (draining_ && !broken_ && !end_status_) || HasExpiredToken();
+      // A client that is sent elsewhere, or needs a new token or certificate, continues as the same
+      // member.
+      const bool reopens = (draining_ && !broken_ && !end_status_) || NeedsNewCredentials();
       work.leave = reopens ? MemberSession::Leaving::kMayComeBack : MemberSession::Leaving::kAtOnce;
     }
     if (!writing_ && !to_write_.empty() && !broken_) {
@@ -251,9 +252,10 @@ class JoinStream final
   }
 
   // The transport then cancels the call, as if the client had gone.
-  bool HasExpiredToken() const {
-    return caller_ != nullptr &&
-           base::HasReason(caller_->CheckExpiry(), base::reason::kTokenExpired);
+  bool NeedsNewCredentials() const {
+    if (caller_ == nullptr) return false;
+    if (caller_->has_certificate()) return !caller_->Subject().ok();
+    return base::HasReason(caller_->CheckExpiry(), base::reason::kTokenExpired);
   }
 
   absl::Status EndStatus() const CAIRN_REQUIRES(mutex_) {
