@@ -52,8 +52,9 @@ struct CoordinatorOptions {
   int32_t max_session_ms = kMaxSessionMs;
   // For the scheduled jobs of all queues. Shared with the node's metrics.
   std::shared_ptr<base::MemoryPool> schedule_memory = base::MemoryPool::New(64 << 20);
-  // Thread-safe. Empty: everybody may read every topic.
+  // Thread-safe. Both are empty if everybody may use every topic.
   std::function<bool(const security::Caller& caller, const std::string& topic)> may_read = {};
+  std::function<bool(const security::Caller& caller, const std::string& topic)> may_write = {};
   bool awaits_share_commits = true;  // false is a planted fault for the simulator
 };
 

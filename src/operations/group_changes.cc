@@ -119,6 +119,12 @@ class GroupConfiguring : public std::enable_shared_from_this<GroupConfiguring> {
     for (const std::string& topic : topics) {
       if (!context_.guard.May(kUseTopicInGroup, topic)) return KeepLetters(topic);
     }
+    // The author needs both permissions. A user who only ends or repeats the copying is no author.
+    const std::string letters(TextOf(after_, kDeadLetterTopic));
+    if (!letters.empty() && !context_.guard.May(kProduce, letters)) {
+      const bool begins = Changes(kDeadLetterCopies) && TextOf(after_, kDeadLetterCopies) == "true";
+      return begins ? context_.guard.Check(kProduce, {.name = letters}) : absl::OkStatus();
+    }
     if (!Has(view_->metadata, cluster::feature::kManagedQueues)) return absl::OkStatus();
     change_.settings[author].reset();
     if (const auto caller = context_.guard.Identity()) {

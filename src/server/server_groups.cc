@@ -39,6 +39,10 @@ ServerGroups::ServerGroups(const ServerConfig& config, cluster::Node& node, env:
            .may_read =
                [access = queues.access](const security::Caller& caller, const std::string& topic) {
                  return IsPermitted(access, caller, operations::kUseTopicInGroup, {.name = topic});
+               },
+           .may_write =
+               [access = queues.access](const security::Caller& caller, const std::string& topic) {
+                 return IsPermitted(access, caller, operations::kProduce, {.name = topic});
                }}),
       client_(node, coordinators_, loop),
       transactions_({.node = node,

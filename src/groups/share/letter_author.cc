@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "base/strings.h"
 #include "cluster/plan/settings/share_settings.h"
 #include "kafka/field_codec.h"
 
@@ -26,6 +27,12 @@ struct LetterAuthor {
   }
 };
 
+absl::Status Denied(std::string_view action) {
+  return absl::PermissionDeniedError(
+      base::StrCat("the user who set this topic may not ", action,
+                   "; check the topic, and set it again as a user who may"));
+}
+
 }  // namespace
 
 std::string EncodeLetterAuthor(const security::Caller& caller, std::vector<std::string> topics) {
@@ -45,25 +52,23 @@ std::string EncodeLetterAuthor(const security::Caller& caller, std::vector<std::
   return text();
 }
 
-absl::Status CheckLetterAuthor(
-    const cluster::GroupSettings& settings, const std::string& topic,
-    absl::FunctionRef<bool(const security::Caller&, const std::string&)> may_read) {
+absl::Status CheckLetterAuthor(const cluster::GroupSettings& settings, const std::string& topic,
+                               TopicPermission may_read, TopicPermission may_write) {
   if (!IsSet(settings, cluster::kDeadLetterAuthor)) return absl::OkStatus();
 
   std::string bytes;
   if (!absl::Base64Unescape(TextOf(settings, cluster::kDeadLetterAuthor), &bytes)) bytes.clear();
-  if (const auto author = kafka::DecodeFields<LetterAuthor>(bytes); author.ok()) {
-    const security::Caller caller{
-        author->subject, author->address,
-        std::make_shared<const std::vector<std::string>>(author->principals)};
-    const bool was_checked = std::ranges::count(author->topics, topic) > 0;
-    if (was_checked) return absl::OkStatus();
-    if (!caller.address.empty() && may_read(caller, topic)) return absl::OkStatus();
-  }
+  const LetterAuthor author = kafka::DecodeFields<LetterAuthor>(bytes).value_or(LetterAuthor());
+  const security::Caller caller{
+      author.subject, author.address,
+      std::make_shared<const std::vector<std::string>>(author.principals)};
+  const bool is_known = !caller.address.empty();
 
-  return absl::PermissionDeniedError(
-      "the user who set this topic may not read the failed jobs; check the topic, and set it again "
-      "as a user who may");
+  if (is_known ? !may_read(caller, topic) : std::ranges::count(author.topics, topic) == 0)
+    return Denied("read the failed jobs");
+  if (is_known && !may_write(caller, std::string(TextOf(settings, cluster::kDeadLetterTopic))))
+    return Denied("write to it");
+  return absl::OkStatus();
 }
 
 }  // namespace cairn::groups

@@ -218,7 +218,14 @@ void ShareGroup::ResetNow(std::vector<CommittedOffset> offsets, Done done, Worke
   const auto disturbs_no_worker = [&](const CommittedOffset& offset) {
     return only_marks(offset) || dependencies_.topics.IsHeld(offset.topic);
   };
-  const bool is_guarded = workers == Workers::kForbidden && has_members();
+  // The locks of an adopted queue may belong to workers that have died with their site.
+  const auto is_inherited = [this](const CommittedOffset& offset) {
+    const auto* const known = queue_.Find({offset.topic, offset.topic_id, offset.partition});
+    return known != nullptr && offset.origin &&
+           known->header.origin.mirror_epoch < offset.origin->mirror_epoch;
+  };
+  const bool takes_over = members_.all().empty() && std::ranges::any_of(offsets, is_inherited);
+  const bool is_guarded = workers == Workers::kForbidden && has_members() && !takes_over;
   if (is_guarded && (offsets.empty() || !std::ranges::all_of(offsets, disturbs_no_worker))) {
     return done(ErrorCode::kNonEmptyGroup);
   }
@@ -431,8 +438,9 @@ absl::Status ShareGroup::CheckLetters(const DeadLetters& letters) const {
     return absl::FailedPreconditionError(
         "the group reads it; declare its topics with `cairn queue set --topics`");
   }
-  const auto& may_read = dependencies_.coordinators.options().may_read;
-  return may_read ? CheckLetterAuthor(settings_, letters.source.topic, may_read) : absl::OkStatus();
+  const auto& options = dependencies_.coordinators.options();
+  if (!options.may_read) return absl::OkStatus();
+  return CheckLetterAuthor(settings_, letters.source.topic, options.may_read, options.may_write);
 }
 
 void ShareGroup::SetDeadLetterError(std::string error) {
