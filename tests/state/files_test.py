@@ -122,6 +122,21 @@ class WithdrawalTest(InitClusterTest):
         self.assertNotIn("warning", self.cairn("acl", "check", "shop", "orders", "read", status=3))
         self.assertIn("a certificate or token with this name", self.cairn("user", "delete", "shop"))
 
+    def test_the_full_name_of_a_certificate_counts_as_remaining_access(self):
+        self.start_cluster("prod", 1)
+        for principal in ("ci", "User:CN=ci,O=Example"):
+            self.cairn("acl", "allow", principal, "read", "--topics", "builds")
+        self.assertIn("may still read", self.cairn("acl", "remove", "allow", "ci", "read", "--topics", "builds"))
+        self.assertIn("CN=ci,O=Example", self.cairn("acl", "check", "ci", "builds", "read", status=3))
+        self.assertNotIn("warning", self.cairn("acl", "check", "cd", "builds", "read", status=3))
+
+    def test_a_withdrawal_names_a_node_that_misses_it(self):
+        _, nodes = self.start_cluster("prod", 3)
+        self.cairn("user", "set", "shop", "--new-password-file", self.login("shop")[-1])
+        nodes[2].stop()
+        self.await_saying("node-3 does not answer", "acl", "deny", "shop", "all", "--topics", "*")
+        self.assertIn("node-3 does not answer", self.cairn("user", "delete", "shop"))
+
     def test_a_key_is_not_removed_from_a_stopped_node(self):
         _, nodes = self.start_cluster("prod", 3)
         key = self.cairn("cluster", "keygen").strip()

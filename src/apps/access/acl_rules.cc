@@ -78,6 +78,7 @@ absl::StatusOr<std::vector<security::AclRule>> RulesOf(AclWords words) {
       if (word == "cluster" && text.resource == "cluster") text.operation = "alter";
       text.deny = words.deny;
       for (const std::string& host : hosts) {
+        if (host.empty()) return absl::InvalidArgumentError("the host is empty; omit it, or use *");
         text.host = host;
         CAIRN_ASSIGN_OR_RETURN(rules.emplace_back(), security::ReadAclRule(text));
       }
@@ -126,23 +127,38 @@ absl::StatusOr<PolicyAnswer> AskAcls(const AclsInfo& info, const security::Calle
   return answer;
 }
 
+std::set<std::string> FindFullNames(const AclsInfo& info, const security::Principal& user) {
+  std::set<std::string> names(info.super_users.begin(), info.super_users.end());
+  for (const Acl& acl : info.acls) names.insert(acl.principal);
+  std::erase_if(names, [&user](const std::string& name) {
+    const security::Caller caller = CallerNamed(security::Principal::Literal(name));
+    return name == user.text() || security::Principal::User(caller.subject).text() != user.text();
+  });
+  return names;
+}
+
 absl::StatusOr<std::string> FindOtherWayIn(const AclsInfo& info, const security::Principal& subject,
                                            const AccessQuestion& question) {
   const std::vector<std::string> own = AllPrincipalsOf(CallerNamed(subject));
+  const std::set<std::string> certificates = FindFullNames(info, subject);
   std::set<std::string> hosts = {"0.0.0.0"};
   std::set<std::string> further;
   for (const Acl& acl : info.acls) {
     const bool is_own = std::ranges::count(own, acl.principal) > 0;
-    if (acl.deny || (!is_own && acl.principal.starts_with("User:"))) continue;
-    if (!is_own) further.insert(acl.principal);
+    const bool is_user = acl.principal.starts_with("User:");
+    if (acl.deny || (is_user && !is_own && !certificates.contains(acl.principal))) continue;
+    if (!is_own && !is_user) further.insert(acl.principal);
     if (acl.host != "*") hosts.insert(acl.host.substr(0, acl.host.find('/')));
   }
 
   std::vector<security::Principal> others;
   others.reserve(further.size());
   for (const std::string& text : further) others.push_back(security::Principal::Literal(text));
+  std::vector<security::Caller> callers = {CallerNamed(subject), CallerNamed(subject, others)};
+  for (const std::string& name : certificates)
+    callers.push_back(CallerNamed(security::Principal::Literal(name)));
   for (const std::string& host : hosts) {
-    for (security::Caller caller : {CallerNamed(subject), CallerNamed(subject, others)}) {
+    for (security::Caller caller : callers) {
       caller.address = env::FormatHostPort(host, 1);
       CAIRN_ASSIGN_OR_RETURN(const PolicyAnswer answer, AskAcls(info, caller, question));
       if (answer.allowed) return "with another --host or --principal, it is " + answer.why;

@@ -1,6 +1,7 @@
 // ACL rules on the command line: from words and flags, and what a node decides by them.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -38,8 +39,12 @@ absl::StatusOr<std::vector<security::AclRule>> FromApi(const std::vector<Acl>& a
 absl::StatusOr<PolicyAnswer> AskAcls(const AclsInfo& info, const security::Caller& caller,
                                      const AccessQuestion& question);
 
+// The principals of `info` that are full names of certificates whose common name is `user`.
+std::set<std::string> FindFullNames(const AclsInfo& info, const security::Principal& user);
+
 // For a question that is denied to `subject`: a warning if a client of that name is allowed from
-// some address, or through a further principal such as a group. Otherwise "". Errors: as AskAcls.
+// some address, or through a further principal such as a group or a certificate's full name.
+// Otherwise "". Errors: as AskAcls.
 absl::StatusOr<std::string> FindOtherWayIn(const AclsInfo& info, const security::Principal& subject,
                                            const AccessQuestion& question);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -44,7 +45,6 @@ const std::vector<Rights> kOnTransactions = {
 const std::vector<Rights> kOnCluster = {
     {"CREATE", {"create"}},
     {"ALTER", {"cluster"}},
-    {"ALTER_CONFIGS", {"cluster"}},
 };
 
 // What stands between `key`= and the next of ",)" in "Kind(a=1, b=2)"; names may have commas, so
@@ -84,6 +84,14 @@ bool IsPlain(std::string_view text) {
 
 class Translation {
  public:
+  explicit Translation(std::string_view list) {
+    for (const std::string_view line : base::ItemsOf(list, "\r\n")) {
+      const auto text = MemberOf(line, "principal", "host");
+      const auto user = text ? security::Principal::FromText(*text) : std::nullopt;
+      if (user) principals_[CallerNamed(*user).subject].insert(user->text());
+    }
+  }
+
   // Errors are texts, "" for none.
   std::string Take(const Resource& resource, std::string_view rule) {
     const auto principal = MemberOf(rule, "principal", "host");
@@ -100,8 +108,16 @@ class Translation {
       return "the model does not support the wildcard principal";
     const std::string subject = CallerNamed(*user).subject;
     if (!IsPlain(subject)) return "the user's name cannot be written in a policy";
+    if (principals_[subject].size() > 1)
+      return base::StrCat("a policy cannot tell the principals named ", subject, " apart");
+    if (subject != user->name()) {
+      warnings_.insert(base::StrCat("the rows for ", user->text(),
+                                    " apply to every certificate and user named ", subject));
+    }
     return TakeRights(subject, resource, *operation);
   }
+
+  std::vector<std::string> Warnings() const { return {warnings_.begin(), warnings_.end()}; }
 
   std::vector<std::string> Rows() const {
     std::vector<std::string> rows;
@@ -130,6 +146,10 @@ class Translation {
         return "the name cannot be written in a policy";
       }
       const bool is_pattern = resource.prefixed && resource.name != "*";
+      for (const std::string_view other : {"group:", "transaction:"}) {
+        if (is_topic && is_pattern && other.starts_with(resource.name))
+          return base::StrCat("the prefix would also match every object ", other, "NAME");
+      }
       object = base::StrCat(is_topic   ? ""
                             : is_group ? "group:"
                                        : "transaction:",
@@ -154,13 +174,15 @@ class Translation {
   }
 
   std::map<std::pair<std::string, std::string>, std::vector<std::string_view>> actions_;
+  std::map<std::string, std::set<std::string>> principals_;  // by their subject in a policy
+  std::set<std::string> warnings_;
 };
 
 }  // namespace
 
 TranslatedAcls TranslateKafkaAcls(std::string_view list) {
   TranslatedAcls translated;
-  Translation translation;
+  Translation translation(list);
   std::optional<Resource> resource;
   for (const std::string_view line : base::ItemsOf(list, "\r\n")) {
     if (line.starts_with("Current ACLs for resource")) {
@@ -177,6 +199,7 @@ TranslatedAcls TranslateKafkaAcls(std::string_view list) {
                  : base::StrCat(line, ": ", why));
   }
   translated.rows = translation.Rows();
+  translated.warnings = translation.Warnings();
   return translated;
 }
 

@@ -24,11 +24,12 @@ TEST(KafkaAclsTest, RulesBecomeRowsOfAPolicy) {
       " \t(principal=User:alice, host=*, operation=CREATE, permissionType=ALLOW)\n"
       "Current ACLs for resource `ResourcePattern(resourceType=GROUP, name=billing, "
       "patternType=LITERAL)`: \n"
-      " \t(principal=User:bob, host=*, operation=READ, permissionType=ALLOW)\n"
+      " \t(principal=User:CN=bob,OU=shop,O=Example, host=*, operation=READ, permissionType=ALLOW)\n"
       "Current ACLs for resource `ResourcePattern(resourceType=CLUSTER, name=kafka-cluster, "
       "patternType=LITERAL)`: \n"
       " \t(principal=User:alice, host=*, operation=IDEMPOTENT_WRITE, permissionType=ALLOW)\n");
   EXPECT_THAT(translated.problems, IsEmpty());
+  EXPECT_THAT(translated.warnings, ElementsAre(HasSubstr("every certificate and user named bob")));
   EXPECT_THAT(translated.rows, ElementsAre("p, alice, audit-*, consume|describe|create",
                                            "p, alice, orders, produce|describe",
                                            "p, bob, group:billing, consume|describe",
@@ -56,6 +57,24 @@ TEST(KafkaAclsTest, WhatTheModelCannotSayIsNamedAndLeftOut) {
                           HasSubstr("deny rules"), HasSubstr("host restrictions"),
                           HasSubstr("wildcard principal"), HasSubstr("not the output"),
                           HasSubstr("DELEGATION_TOKEN is not supported")));
+}
+
+TEST(KafkaAclsTest, NoRowGrantsWhatKafkaDenies) {
+  const TranslatedAcls translated = TranslateKafkaAcls(
+      "Current ACLs for resource `ResourcePattern(resourceType=TOPIC, name=payments, "
+      "patternType=LITERAL)`: \n"
+      "(principal=User:CN=app,OU=prod, host=*, operation=READ, permissionType=ALLOW)\n"
+      "(principal=User:CN=app,OU=staging, host=*, operation=DESCRIBE, permissionType=ALLOW)\n"
+      "Current ACLs for resource `ResourcePattern(resourceType=TOPIC, name=trans, "
+      "patternType=PREFIXED)`: \n"
+      "(principal=User:eve, host=*, operation=WRITE, permissionType=ALLOW)\n"
+      "Current ACLs for resource `ResourcePattern(resourceType=CLUSTER, name=kafka-cluster, "
+      "patternType=LITERAL)`: \n"
+      "(principal=User:eve, host=*, operation=ALTER_CONFIGS, permissionType=ALLOW)\n");
+  EXPECT_THAT(translated.rows, IsEmpty());
+  EXPECT_THAT(translated.problems,
+              ElementsAre(HasSubstr("named app apart"), HasSubstr("named app apart"),
+                          HasSubstr("transaction:NAME"), HasSubstr("no direct equivalent")));
 }
 
 TEST(KafkaAclsTest, TranslatesTransactionalIds) {

@@ -62,7 +62,14 @@ absl::StatusOr<std::string> FindRemainingAccess(Admin& admin,
   security::AclEnforcer enforcer;
   enforcer.Set(table);
 
+  std::vector<AclRule> questions = withdrawn;
   for (const AclRule& rule : withdrawn) {
+    for (const std::string& name :
+         FindFullNames(acls, security::Principal::Literal(rule.principal)))
+      questions.emplace_back(rule).principal = name;
+  }
+
+  for (const AclRule& rule : questions) {
     std::set<std::string> ranges = {rule.host};
     for (const AclRule& other : stored) {
       const bool applies = other.principal == rule.principal || other.principal == "User:*";
@@ -83,13 +90,30 @@ void WarnOfUnchecked(const absl::Status& why) {
 
 }  // namespace
 
+void WarnOfUnreachedNodes(Admin& admin) {
+  const absl::StatusOr<ClusterInfo> cluster = admin.DescribeCluster();
+  // The change may have ended the caller's own permissions.
+  if (absl::IsPermissionDenied(cluster.status()) || absl::IsUnauthenticated(cluster.status()))
+    return;
+  if (!cluster.ok()) return WarnOfUnchecked(cluster.status());
+
+  for (const NodeInfo& node : cluster->nodes) {
+    if (node.reachable) continue;
+    std::cerr << "warning: " << base::Printable(node.name)
+              << " does not answer the controller; if it is running, it applies the former users "
+                 "and rules until it does, so repair the link or stop the node\n";
+  }
+}
+
 void WarnOfRemainingAccess(Admin& admin, const std::vector<AclRule>& withdrawn) {
+  WarnOfUnreachedNodes(admin);
   const absl::StatusOr<std::string> remaining = FindRemainingAccess(admin, withdrawn);
   if (!remaining.ok()) return WarnOfUnchecked(remaining.status());
   if (!remaining->empty()) std::cerr << "warning: " << *remaining << '\n';
 }
 
 void WarnOfRemainingRules(Admin& admin, const std::string& user) {
+  WarnOfUnreachedNodes(admin);
   const absl::StatusOr<AclsInfo> acls = admin.ListAcls();
   if (absl::IsUnimplemented(acls.status())) return;  // that release has no rules
   if (!acls.ok()) return WarnOfUnchecked(acls.status());

@@ -13,6 +13,7 @@
 #include "apps/access/acl_rules.h"
 #include "apps/access/kafka_acls.h"
 #include "apps/access/policy_check.h"
+#include "apps/access/remaining_access.h"
 #include "apps/admin_command.h"
 #include "apps/command.h"
 #include "apps/commands/acl_rule_commands.h"
@@ -178,6 +179,7 @@ absl::Status Set(Admin& admin, const AclFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const PolicyTexts texts, ReadTexts(flags));
   CAIRN_ASSIGN_OR_RETURN(const AccessPolicyInfo info,
                          admin.SetAccessPolicy(texts.model, texts.policy, flags.expected_version));
+  if (info.version > 1) WarnOfUnreachedNodes(admin);
   if (flags.client.output == OutputFormat::kJson) {
     Print({{"version", info.version}, {"in_use", info.in_use}});
     return absl::OkStatus();
@@ -256,6 +258,8 @@ absl::StatusOr<bool> FromKafka(const AclFlags& flags) {
     return true;
   }
   const TranslatedAcls translated = TranslateKafkaAcls(list);
+  for (const std::string& warning : translated.warnings)
+    std::cerr << "warning: " << Printable(warning) << '\n';
   if (flags.client.output == OutputFormat::kJson) {
     Print({{"rows", translated.rows}, {"problems", translated.problems}});
   } else {

@@ -84,7 +84,9 @@ absl::Status SetPassword(Admin& admin, const UserFlags& flags) {
     records.push_back(ToClientRecord(hash, record));
   }
   CAIRN_ASSIGN_OR_RETURN(const auto current, WithCurrentSalts(admin, flags.name, password));
-  return admin.SetUser(flags.name, records, current);
+  CAIRN_RETURN_IF_ERROR(admin.SetUser(flags.name, records, current));
+  if (!current.empty()) WarnOfUnreachedNodes(admin);
+  return absl::OkStatus();
 }
 
 absl::Status List(Admin& admin, const UserFlags& flags) {
