@@ -211,12 +211,19 @@ class Planner {
     const auto keep = [&](const cluster::GroupSetting& setting) {
       if (IsSet(old, setting)) settings.emplace(setting.name, TextOf(old, setting));
     };
-    if (options_.keeps_pauses) keep(cluster::kQueuePaused);
+    const std::string subject = GroupSubject(group);
+    if (options_.protects_queues) keep(cluster::kQueuePaused);
+    const bool is_unlisted = options_.deletes && !wanted_.groups->contains(group);
+    if (options_.protects_queues && is_unlisted && IsSet(old, cluster::kDeadLetterTopic)) {
+      plan_.warnings.push_back(subject +
+                               " is not listed, but keeps its settings, because its failed jobs "
+                               "would be discarded; list it, or run `cairn queue delete`");
+      return;
+    }
     // The cluster adds this setting to a new queue.
     if (cluster::LacksCopySetting(settings) && TextOf(old, cluster::kDeadLetterCopies) == "true")
       keep(cluster::kDeadLetterCopies);
 
-    const std::string subject = GroupSubject(group);
     if (cluster::LacksCopySetting(old) && cluster::LacksCopySetting(settings) &&
         TextOf(old, cluster::kDeadLetterTopic) == TextOf(settings, cluster::kDeadLetterTopic)) {
       plan_.warnings.push_back(

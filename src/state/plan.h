@@ -60,8 +60,9 @@ struct PlanOptions {
   // Delete the configs, users, ACLs, quotas and group settings that are not wanted.
   bool deletes = false;
   bool deletes_topics = false;
-  // With `deletes`, a paused queue stays paused unless the wanted state says otherwise.
-  bool keeps_pauses = false;
+  // With `deletes`, a paused queue stays paused unless the wanted state says otherwise, and a queue
+  // that it does not list keeps its dead letters.
+  bool protects_queues = false;
   // The topics on which existing offsets are replaced. Elsewhere, only missing ones are set.
   std::set<std::string> replaces_offsets = {};
   LogEnds log_ends = {};              // of the cluster, by topic name

@@ -40,10 +40,18 @@ TEST(PlanTest, AMirrorEndsAPauseThatAFileLeaves) {
   const ClusterState current =
       Parsed("groups: {q: {cairn.queue.topics: t, cairn.queue.paused: true}}");
   const ClusterState wanted = Parsed("groups: {q: {cairn.queue.topics: t}}");
-  EXPECT_THAT(LinesOf(MakePlan(current, wanted, {.deletes = true, .keeps_pauses = true})),
+  EXPECT_THAT(LinesOf(MakePlan(current, wanted, {.deletes = true, .protects_queues = true})),
               IsEmpty());
   EXPECT_THAT(LinesOf(MakePlan(current, wanted, {.deletes = true})),
               ElementsAre(HasSubstr("paused true -> unset")));
+}
+
+TEST(PlanTest, AQueueThatAFileDoesNotListKeepsItsDeadLetters) {
+  const ClusterState current =
+      Parsed("groups: {q: {cairn.queue.topics: t, errors.deadletterqueue.topic.name: dead}}");
+  EXPECT_THAT(
+      LinesOf(MakePlan(current, Parsed("groups: {}"), {.deletes = true, .protects_queues = true})),
+      ElementsAre(HasSubstr("group q is not listed, but keeps its settings")));
 }
 
 TEST(PlanTest, ReportsAnExistingQueueWithoutCopiesAndLeavesIt) {

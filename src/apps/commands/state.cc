@@ -8,6 +8,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "apps/access/remaining_access.h"
 #include "apps/command.h"
 #include "apps/output/command_result.h"
 #include "apps/output/interactive.h"
@@ -26,6 +27,13 @@
 
 namespace cairn::apps {
 namespace {
+
+bool MayWithdrawAccess(const state::Change& change) {
+  if (const auto* const rule = std::get_if<security::AclRule>(&change.edit))
+    return rule->deny == (change.action == state::Action::kCreate);
+  return std::holds_alternative<state::UserEdit>(change.edit) &&
+         change.action != state::Action::kCreate;
+}
 
 struct StateFlags {
   ClientFlags client;
@@ -119,7 +127,7 @@ absl::StatusOr<state::PlanOptions> OptionsForApply(const std::shared_ptr<Client>
                                                    WritableLogs& logs) {
   state::PlanOptions options{.deletes = flags.deletes,
                              .deletes_topics = flags.deletes_topics,
-                             .keeps_pauses = true,
+                             .protects_queues = true,
                              .caller = flags.client.user};
   Admin admin(client);
   CAIRN_ASSIGN_OR_RETURN(const auto topics, admin.ListTopics());
@@ -239,6 +247,10 @@ absl::Status ApplyStateFile(const StateFlags& flags) {
       CAIRN_RETURN_IF_ERROR(Confirm("Apply these changes", flags.client, flags.yes));
     }
     results = ApplyPlan(client, plan);
+    if (std::ranges::any_of(plan.changes, MayWithdrawAccess)) {
+      Admin admin(client);
+      WarnOfUnreachedNodes(admin);
+    }
   }
 
   const CommandResult result = ResultOfApply(plan, results, flags.dry_run);
