@@ -30,7 +30,8 @@ struct StoredRegistry {
     if (until_ms && time_ms <= *until_ms) chosen.Apply(offset, key, record.value);
     if (undelete_since_ms == INT64_MAX) return;
 
-    if (!record.value && time_ms >= undelete_since_ms) undeleted_keys.emplace(key);
+    const bool is_tombstone = record.value.value_or("").empty();
+    if (is_tombstone && time_ms >= undelete_since_ms) undeleted_keys.emplace(key);
     if (!undeleted_keys.contains(key)) undeleted.Apply(offset, key, record.value);
   }
 

@@ -36,6 +36,7 @@ void SchemaTable::Apply(uint64_t offset, std::string_view key,
                 std::max({versions_, settings_.size(), spellings_.size(), unsupported_.size()}) >
                     kForeignExcess * kMaxVersions;
   if (overflowed_) return;
+  if (value && value->empty()) value.reset();  // Karapace writes its tombstones that way
   const std::string written(key.substr(0, kMaxKeyBytes));
   unapplied_.erase(written);
   unsupported_.erase(written);

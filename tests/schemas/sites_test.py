@@ -6,6 +6,7 @@ import shutil
 import time
 import unittest
 from datetime import UTC, datetime
+from unittest import mock
 
 from access import registry_settings
 from harness import Cairn, wait_until
@@ -251,6 +252,13 @@ class SitesTest(LabCase):
         mirror.await_output("names another schema here")
         self.assertEqual(standby.ends("orders"), [end])
         mirror.stop()
+
+    def test_the_address_flag_overrides_its_variable(self):
+        meant, other = self.site("meant"), Cairn(self.lab, "other")
+        with mock.patch.dict(self.lab.environment, CAIRN_ADDR=other.address):
+            meant.run("schema", "register", "flagged", "-", stdin=avro("flagged"))
+        self.assertIn("flagged", meant.run("schema", "list"))
+        self.assertNotIn("flagged", other.run("schema", "list"))
 
     def test_a_later_backup_of_one_topic_decides_its_active_versions(self):
         lost, backup = self.site("hourly"), str(self.lab.directory / "nightly-and-hourly")

@@ -322,13 +322,16 @@ void AddSchemaImportFlags(CLI::App& command, SchemaImportOptions& options) {
 void AddSchemaCommand(CLI::App& app, Chosen& chosen) {
   CLI::App* const schema = app.add_subcommand("schema", "Manage the schema registry");
   schema->require_subcommand(1);
-  // Only one subcommand runs, so they share their flags.
+  // Only one subcommand runs, so they share their flags. But the parser also applies environment
+  // variables to the others, which would overwrite the chosen one's connection flags.
   const auto flags = std::make_shared<SchemaFlags>();
   const auto add = [&](const char* name, const char* help,
                        absl::Status (*run)(RegistryClient&, const SchemaFlags&)) {
     CLI::App* const command = schema->add_subcommand(name, help);
-    AddClientFlags(*command, flags->client);
-    OnChosen(*command, chosen, flags->client.output, [&chosen, flags, run] {
+    const auto client = std::make_shared<ClientFlags>();
+    AddClientFlags(*command, *client);
+    OnChosen(*command, chosen, client->output, [&chosen, flags, client, run] {
+      flags->client = *client;
       const auto options = OptionsOf(flags->client);
       if (!options.ok()) return Fail(chosen, options.status());
       RegistryClient registry(*options);

@@ -167,6 +167,13 @@ TEST_F(SchemaApiTest, ForeignRecordsAreServedAndDeletedUnderTheirOwnKeys) {
   EXPECT_EQ(table_->versions(), 0U);
 }
 
+TEST_F(SchemaApiTest, AnEmptyValueDeletesAVersionPermanently) {
+  Store("s", 1, 1, Enum("A"));
+  Append({EncodeKey({KeyType::kSchema, "s", 1}), ""});
+  EXPECT_EQ(table_->Problem(), "");
+  EXPECT_EQ(table_->versions(), 0U);
+}
+
 TEST_F(SchemaApiTest, UnsupportedRecordsAffectOnlyTheirSubjectsAndKeepTheirIds) {
   Store("s", 1, 1, Enum("A"));
   Store(":.test:s", 1, 1, Enum("B"));
