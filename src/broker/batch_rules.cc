@@ -46,10 +46,6 @@ std::optional<log::Codec> TopicCodec(const TopicSettings& settings) {
   return std::nullopt;
 }
 
-bool HasKafkaLimit(const TopicSettings& settings) {
-  return !KeptText(settings, kKafkaBatchLimit).empty();
-}
-
 // A record of the largest size always fits into a batch of its own.
 uint64_t RoomForRecord(int64_t bytes) {
   return log::MaxEncodedRecordSize(static_cast<size_t>(bytes), 0);
@@ -168,6 +164,10 @@ absl::Status TopicIsMirror() {
 
 bool UsesAppendTime(const TopicSettings& settings) {
   return KeptText(settings, "message.timestamp.type") == "LogAppendTime";
+}
+
+bool HasKafkaLimit(const TopicSettings& settings) {
+  return !KeptText(settings, kKafkaBatchLimit).empty();
 }
 
 bool RecordLimitFollowsKafkaLimit(const TopicSettings& settings) {

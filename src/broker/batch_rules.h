@@ -17,6 +17,8 @@ namespace cairn::broker {
 
 // This key is in TopicSettings::kept once a Kafka client has set the topic's size limit.
 inline constexpr std::string_view kKafkaBatchLimit = "max.message.bytes";
+// Whether the batch limit was set under that name.
+bool HasKafkaLimit(const TopicSettings& settings);
 
 struct BatchRules {
   log::BatchLimits grpc_limits;

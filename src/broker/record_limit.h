@@ -1,4 +1,4 @@
-// The one topic setting without a Kafka name, as an entry in a list of configs.
+// The limits that Kafka configs cannot express, as entries in a list of configs.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +11,8 @@
 namespace cairn::broker {
 
 inline constexpr std::string_view kRecordLimit = "max_record_bytes";
+// A batch limit that was not set as max.message.bytes. It admits one record of the largest size.
+inline constexpr std::string_view kNativeBatchLimit = "max_batch_bytes";
 
 // Returns nullopt unless `text` is a valid limit.
 inline std::optional<int64_t> ParseRecordLimit(std::string_view text) {

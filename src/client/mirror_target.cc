@@ -12,6 +12,7 @@
 #include "base/json_bytes.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/batch_rules.h"
 #include "broker/record_limit.h"
 #include "broker/topic_setting_table.h"
 #include "cairn/v1/admin.grpc.pb.h"
@@ -70,6 +71,12 @@ void WriteChange(const MirrorTarget::Change& change, v1::TopicSettings& to) {
     to.set_max_record_bytes(broker::ParseRecordLimit(limit->second).value_or(0));
     // A limit that equals the default stays unset, because a set one also binds Kafka clients.
     to.add_use_default(limit->first);
+  }
+  const auto batch_limit = change.kafka_configs.find(std::string(broker::kNativeBatchLimit));
+  if (batch_limit != change.kafka_configs.end()) {
+    to.mutable_kafka_configs()->erase(batch_limit->first);
+    to.set_max_batch_bytes(broker::ParseRecordLimit(batch_limit->second).value_or(0));
+    to.add_use_default(std::string(broker::kKafkaBatchLimit));
   }
   if (!change.mirror) return;
   const broker::TopicMirror& from = *change.mirror;

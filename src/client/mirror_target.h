@@ -31,7 +31,7 @@ class MirrorTarget {
     base::OffsetSpans gaps = {};                              // of accepted losses
   };
   struct Change {
-    std::map<std::string, std::string> kafka_configs = {};  // and broker::kRecordLimit
+    std::map<std::string, std::string> kafka_configs = {};  // and broker/record_limit.h
     std::optional<int32_t> partition_count = std::nullopt;
     std::optional<broker::TopicMirror> mirror = std::nullopt;
   };

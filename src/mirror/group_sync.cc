@@ -84,6 +84,13 @@ base::OffsetSpans FinishedOf(const GroupOffset& offset) {
   return base::ParseSpans(offset.finished.value_or("")).value_or(base::OffsetSpans());
 }
 
+// The finished jobs, including those before the start offset.
+base::OffsetSpans AllFinishedOf(const GroupOffset& offset) {
+  base::OffsetSpans all = {{0, static_cast<int64_t>(offset.offset)}};
+  for (const base::OffsetSpan span : FinishedOf(offset)) AppendSpan(span, all);
+  return all;
+}
+
 // A copy only leaves offsets out. So where a distance is equal in both logs, the spans just shift.
 absl::StatusOr<base::OffsetSpans> LocateSpans(const Place& place,
                                               std::span<const base::OffsetSpan> rest,
@@ -142,12 +149,23 @@ GroupSnapshot GroupSync::Take(MirrorEpochs epochs) {
   if (snapshot.epochs.empty()) return snapshot;
   std::set<std::string> names;
   snapshot.status = from_.List(names);
+  std::vector<std::string> denied;
   for (auto& [group, offsets] : from_.ReadAll(names, Within(snapshot.epochs))) {
+    // Kafka lists all groups to a user who may describe the cluster.
+    if (!goes_back_ && absl::IsPermissionDenied(offsets.status())) {
+      denied.push_back(group);
+      continue;
+    }
     snapshot.status.Update(About(GroupSubject(group), offsets.status()));
     if (!offsets.ok()) continue;
     std::erase_if(*offsets,
                   [&](const auto& entry) { return !snapshot.epochs.contains(entry.first.first); });
     if (!offsets->empty()) snapshot.groups[group] = *std::move(offsets);
+  }
+  if (!denied.empty()) {
+    snapshot.warnings.push_back(base::StrCat(
+        "the offsets of ", GroupSubject(denied.front()), denied.size() > 1 ? " and others" : "",
+        " are not copied, because this user may not describe them at the source"));
   }
   if (!goes_back_) {
     TakeSettings(snapshot);
@@ -274,8 +292,7 @@ absl::Status GroupSync::PlanFinished(const std::string& group, const Place& plac
   if (latest.offset < taken.offset) return absl::OkStatus();
 
   // Only the snapshot's jobs have their results copied. A reset may have undone them since.
-  base::OffsetSpans still = {{0, static_cast<int64_t>(latest.offset)}};
-  for (const base::OffsetSpan span : FinishedOf(latest)) AppendSpan(span, still);
+  const base::OffsetSpans still = AllFinishedOf(latest);
   base::OffsetSpans finished = FinishedOf(taken);
   if (!Covers(still, finished)) finished.clear();
   const Origin origin =
@@ -284,12 +301,21 @@ absl::Status GroupSync::PlanFinished(const std::string& group, const Place& plac
     return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(const uint64_t start, locate(place, taken.offset));
   CAIRN_ASSIGN_OR_RETURN(finished, LocateSpans(place, finished, locate));
-  if (present != nullptr && present->offset == start &&
-      (goes_back_ || origin != Origin::kInherited)) {
+  if (plan.has_moved) {
+    // A start offset that is behind is a difference already.
+    if (present != nullptr && present->offset >= start &&
+        !Covers(AllFinishedOf(*present), finished))
+      plan.differences.push_back({group, place, start, start, GroupState::kMoved, true});
+    return absl::OkStatus();
+  }
+  if (present != nullptr && present->offset == start) {
     const base::OffsetSpans there = FinishedOf(*present);
-    const bool was_reset = !goes_back_ && origin == Origin::kMirror && !Covers(still, there);
-    if (!was_reset && Covers(there, finished)) return absl::OkStatus();
-    plan.differences.push_back({group, place, start, start});
+    const bool is_replaced = origin == Origin::kMirror || origin == Origin::kInherited;
+    const bool was_reset = !goes_back_ && is_replaced && !Covers(still, there);
+    const bool differs = was_reset || !Covers(there, finished);
+    const bool restarts = !goes_back_ && origin == Origin::kInherited;
+    if (!differs && !restarts) return absl::OkStatus();
+    if (differs) plan.differences.push_back({group, place, start, start});
     plan.commits[place] = {
         .offset = start, .replaces = static_cast<int64_t>(start), .of_queue = true};
   }
@@ -352,7 +378,7 @@ std::map<std::string, GroupSync::Plan> GroupSync::PlanAll(const GroupSnapshot& s
     auto plan = read.ok() ? PlanGroup(group, {taken, *present.at(group), *latest.at(group)},
                                       snapshot.epochs, locate)
                           : read;
-    for (auto at = taken.begin(); at != taken.end() && plan.ok() && !plan->has_moved; ++at) {
+    for (auto at = taken.begin(); at != taken.end() && plan.ok(); ++at) {
       const absl::Status added =
           PlanFinished(group, at->first, {taken, *present.at(group), *latest.at(group)},
                        snapshot.epochs, locate, *plan);

@@ -53,8 +53,9 @@ struct GroupDifference {
   uint64_t wanted = 0;  // as an offset of the destination
   std::optional<uint64_t> present = std::nullopt;
   State state = State::kNotCopied;
+  bool lacks_jobs = false;  // that a queue has finished above its start offset
 
-  bool is_behind() const { return !present || *present < wanted; }
+  bool is_behind() const { return !present || *present < wanted || lacks_jobs; }
   // The group has committed in both clusters, and would repeat records at the destination.
   bool is_conflict() const { return state == State::kMoved && is_behind(); }
 };

@@ -17,6 +17,7 @@ class MemoryGroups final : public GroupStore {
   }
   absl::StatusOr<GroupOffsets> Read(const std::string& group) override {
     if (group == unreadable) return absl::UnavailableError("no coordinator");
+    if (group == denied) return absl::PermissionDeniedError("not permitted");
     return groups[group];
   }
   absl::StatusOr<bool> Commit(const std::string& group, const GroupOffsets& offsets) override {
@@ -45,6 +46,7 @@ class MemoryGroups final : public GroupStore {
   std::map<std::string, GroupOffsets> groups;
   SettingsByGroup settings;
   std::string unreadable;
+  std::string denied;
   bool has_members = false;
   int commits = 0;
 };
@@ -86,6 +88,13 @@ TEST_F(GroupSyncTest, RaisesAndLowersTheOffsetsOfMirroredTopicsUpToTheirEnds) {
   EXPECT_EQ(Follow(20), 20U);
   EXPECT_EQ(Follow(999), 100U);
   EXPECT_EQ(mirror_.groups["billing"].size(), 1U);
+}
+
+TEST_F(GroupSyncTest, AListedGroupThatMayNotBeDescribedIsOnlyAWarning) {
+  source_.denied = "foreign";
+  source_.CommitAsClient("foreign", 3);
+  EXPECT_EQ(Follow(10), 10U);
+  EXPECT_EQ(Take(forward_).warnings.size(), 1U);
 }
 
 TEST_F(GroupSyncTest, LeavesAGroupAloneWhileItHasMembersAndOnceItHasCommitted) {

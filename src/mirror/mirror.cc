@@ -112,7 +112,7 @@ std::map<std::string, std::vector<Assignment>> Mirror::Assign(FollowedTopics top
 }
 
 // Kafka Streams deletes the records that it has processed. So log starts are read before the group
-// offsets and applied after them, unless the offsets are held back for a whole interval.
+// offsets and applied after them. While the offsets are held back, a failover needs those records.
 void Mirror::FollowGroups() {
   groups_thread_.Post([this] {
     GroupFollower groups = NewGroupFollower(PendingCommits::kIgnore);
@@ -120,7 +120,7 @@ void Mirror::FollowGroups() {
     int64_t trim_due_ms = 0;
     while (context_.stop().Pause(GroupSync::kIntervalMs)) {
       if (context_.NowMs() >= trim_due_ms) {
-        Trim(std::exchange(trims, ReadLogStarts()));
+        trims = ReadLogStarts();
         trim_due_ms = context_.NowMs() + kLogStartIntervalMs;
       }
       if (const absl::Status status = SyncGroups(groups); status.ok()) {

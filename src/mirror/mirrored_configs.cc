@@ -29,13 +29,17 @@ bool BelongsToCluster(std::string_view name) {
          name.starts_with("local.retention.") || name.ends_with(".throttled.replicas");
 }
 
+bool IsNativeLimit(std::string_view name) {
+  return name == broker::kRecordLimit || name == broker::kNativeBatchLimit;
+}
+
 }  // namespace
 
 MirroredConfigs SelectConfigs(const Configs& source, Retention retention) {
   MirroredConfigs result;
   for (const auto& [name, value] : source) {
     if (BelongsToCluster(name)) continue;
-    if (name == broker::kRecordLimit && broker::ParseRecordLimit(value)) {
+    if (IsNativeLimit(name) && broker::ParseRecordLimit(value)) {
       result.configs[name] = value;
       continue;
     }
@@ -48,6 +52,8 @@ MirroredConfigs SelectConfigs(const Configs& source, Retention retention) {
       result.configs[name] = base::Trim(value);
     }
   }
+  if (result.configs.contains(std::string(broker::kNativeBatchLimit)))
+    result.configs.erase(std::string(broker::kKafkaBatchLimit));
   const bool is_cairn = source.contains(std::string(broker::kRecordLimit));
   if (is_cairn) {
     for (const auto& [name, value] : kUnlistedDefaults) result.configs.emplace(name, value);
@@ -69,9 +75,16 @@ Configs MissingConfigs(const Configs& wanted, const broker::TopicInfo& topic) {
     const bool is_default = found != missing.end() && found->second == value;
     if (is_default && !topic.settings.kept.contains(found->first)) missing.erase(found);
   }
+  const auto native = missing.find(std::string(broker::kNativeBatchLimit));
+  if (native != missing.end() && !broker::HasKafkaLimit(topic.settings) &&
+      broker::ParseRecordLimit(native->second) == topic.settings.max_batch_bytes) {
+    missing.erase(native);
+  }
   // A new batch limit would also change the record limit, unless that is given with it.
   const auto limit = missing.find(std::string(broker::kRecordLimit));
-  if (limit != missing.end() && !missing.contains(std::string(broker::kKafkaBatchLimit)) &&
+  const bool changes_batch_limit = missing.contains(std::string(broker::kKafkaBatchLimit)) ||
+                                   missing.contains(std::string(broker::kNativeBatchLimit));
+  if (limit != missing.end() && !changes_batch_limit &&
       broker::ParseRecordLimit(limit->second) == topic.settings.max_record_bytes) {
     missing.erase(limit);
   }
@@ -82,8 +95,7 @@ Configs ConfigsForCreation(const Configs& wanted) {
   Configs configs = MissingConfigs(wanted, {});
   // A node may have other defaults for its native settings.
   for (const auto& [name, value] : wanted) {
-    if (broker::FindByKafkaName(name) != nullptr || name == broker::kRecordLimit)
-      configs[name] = value;
+    if (broker::FindByKafkaName(name) != nullptr || IsNativeLimit(name)) configs[name] = value;
   }
   return configs;
 }

@@ -207,7 +207,9 @@ class CutOver {
         const uint64_t here = mirror_starts_[topic.name][partition];
         if (start > here && !mirror.keeps_all) starts[partition] = start;
         if (start < here)
-          warnings_.insert(topic.name + ": has deleted records that the source still has");
+          warnings_.insert(topic.name +
+                           ": has deleted records that the source still has; save them before the "
+                           "source is adopted as a mirror, unless they have expired");
       }
       CAIRN_RETURN_IF_ERROR(FollowLogStarts(context_, topic, starts));
     }

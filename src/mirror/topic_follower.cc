@@ -9,6 +9,7 @@
 #include "base/strings.h"
 #include "broker/replication_warning.h"
 #include "mirror/compare.h"
+#include "mirror/source/source_logs.h"
 #include "mirror/tail_check.h"
 
 namespace cairn::mirror {
@@ -44,6 +45,25 @@ bool HasOtherRetention(const Configs& source, const broker::TopicInfo& topic) {
   const Configs other = MissingConfigs(SelectConfigs(source, Retention::kAsSource).configs, topic);
   return other.contains("retention.ms") || other.contains("retention.bytes") ||
          other.contains("cleanup.policy");
+}
+
+// For a partition that begins after its source: checks that the records in between are expiring.
+// Otherwise a failback would delete their only copy.
+absl::Status CheckExpired(const Context& context, KafkaClient& kafka, const Route& route,
+                          const broker::TopicInfo& topic, const Configs& source, const Tail& tail) {
+  const std::string deleted = base::StrCat("it has deleted offsets ", tail.source.start, " to ",
+                                           tail.mirror.start - 1, ", which the source keeps");
+  if (HasOtherRetention(source, topic))
+    return CannotAdopt(route, deleted + " with another retention");
+  // Each cluster applies a size limit and compaction at its own segment boundaries.
+  const log::RetentionPolicy policy = broker::RetentionOf(topic.settings);
+  if (policy.bytes >= 0 || broker::IsCompacted(topic.settings)) return absl::OkStatus();
+
+  const int64_t now_ms = context.source.clock.WallMs();
+  const int64_t since_ms = policy.ms < 0 ? 0 : now_ms - std::min(policy.ms, now_ms);
+  CAIRN_ASSIGN_OR_RETURN(const auto unexpired, FindSourceOffset(kafka, route, since_ms));
+  if (!unexpired || *unexpired >= tail.mirror.start) return absl::OkStatus();
+  return CannotAdopt(route, deleted + ", unless you delete them there, too");
 }
 
 // Checks that a writable partition holds nothing that its source lacks.
@@ -256,12 +276,9 @@ absl::StatusOr<broker::TopicInfo> TopicFollower::Adopt(const broker::TopicInfo& 
   const auto tails = CheckTails(context_, kafka_, source, topic);
   for (size_t i = 0; i < tails.size(); ++i) {
     CAIRN_RETURN_IF_ERROR(CheckAdoptable(context_, kafka_, source.partitions[i], topic, tails[i]));
-    if (tails[i]->source.start < tails[i]->mirror.start && HasOtherRetention(configs, topic)) {
-      return CannotAdopt(source.partitions[i],
-                         base::StrCat("it has deleted offsets ", tails[i]->source.start, " to ",
-                                      tails[i]->mirror.start - 1,
-                                      ", which the source keeps with another retention"));
-    }
+    if (tails[i]->source.start >= tails[i]->mirror.start) continue;
+    CAIRN_RETURN_IF_ERROR(
+        CheckExpired(context_, kafka_, source.partitions[i], topic, configs, *tails[i]));
   }
   if (options_.dry_run) {
     notes_.Once(base::StrCat(topic.name, ": would become a read-only mirror topic"));

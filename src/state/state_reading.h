@@ -20,8 +20,10 @@ struct StateReading {
   ClusterState state;
   std::vector<std::string> warnings;  // each names something that is left out
   bool was_denied = false;            // a request, for lack of a permission
+  bool lacks_entries = false;         // a section is incomplete
 
   void LeaveOut(std::string_view what, std::string_view why) {
+    lacks_entries = true;
     warnings.push_back(base::StrCat("left out ", what, ": ", why));
   }
   // Turns a missing permission or an unsupported request into a warning, and returns other errors.

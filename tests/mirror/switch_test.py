@@ -197,6 +197,13 @@ class SwitchTest(unittest.TestCase):
         self.east.run("topic", "delete-records", self.topic, "--before", "15")
         self.east.fails(*self.adopt, saying="no record left to compare")
 
+    def test_adoption_refuses_to_drop_records_that_were_deleted_before_they_expired(self):
+        self.move()
+        self.east.run("topic", "delete-records", self.topic, "--before", "5")
+        self.east.fails(*self.adopt, saying="offsets 0 to 4, which the source keeps")
+        self.west.run("topic", "delete-records", self.topic, "--before", "5")
+        self.east.run(*self.adopt)
+
     def test_adoption_refuses_to_drop_what_the_active_site_retains_longer(self):
         self.east.run("topic", "alter", self.topic, "--retention-ms", "1d")
         self.move()

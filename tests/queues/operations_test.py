@@ -253,6 +253,20 @@ class OperatorTest(QueueTest):
         teams.shop.fails("queue", "redrive", "shop-later", saying="bulk-letters")
         self.assertEqual(teams.admin.run("queue", "redrive", "shop-later"), "redrove 1 job\n")
 
+    def test_dead_letters_wait_when_their_author_loses_a_permission(self):
+        teams = Teams(self.lab, "teams")
+        teams.bulk.run("topic", "create", "bulk-jobs")
+        teams.bulk.run("queue", "create", "bulk-jobs", "--topics", "bulk-jobs", "--dead-letters", "bulk-letters")
+        for operation, topic in (("write", "bulk-letters"), ("read", "bulk-jobs")):
+            rule = ("deny", "bulk", operation, "--topics", topic)
+            teams.manage("acl", *rule)
+            teams.admin.run("produce", "bulk-jobs", stdin=operation)
+            teams.admin.run("consume", "bulk-jobs", "--queue", "bulk-jobs", "--exec", "exit 65", "-n", "1")
+            teams.admin.run_until_ok("queue", "describe", "bulk-jobs", saying=f"may not {operation}")
+            self.assertNotIn(operation, teams.admin.run("consume", "bulk-letters"))
+            teams.manage("acl", "remove", *rule)
+            teams.admin.run_until_ok("consume", "bulk-letters", saying=operation)
+
     def test_many_delayed_jobs_block_no_due_one_and_short_retention_is_reported(self):
         queue = self.declare("scheduled")
         self.send_delayed(queue, 30_000, days=29)
@@ -300,6 +314,33 @@ class OperatorTest(QueueTest):
         wait_until(lambda: queue.describe()["state"] == "Empty", "the old site has no worker")
         standby.run("mirror", "back", "--once", queue.name)
         self.assertEqual(self.drain(queue), ["b", "d"])
+
+    def test_a_failback_copies_the_finished_jobs_past_the_lock_of_a_dead_worker(self):
+        primary, standby = (Cairn(self.lab, name) for name in ("primary", "reserve"))
+        queue = self.declare("returning", "--lock", "1h", cluster=primary)
+        self.send_delayed(queue, 1, days=1)
+        queue.send(*range(10))
+        queue.take(1)
+        standby.run("mirror", "run", "--once", "--from", primary.address)
+        standby.run("mirror", "promote", "*", "--force")
+        self.assertEqual(len(self.drain(Queue(standby, queue.name))), 10)
+
+        primary.run("mirror", "run", "--once", "--adopt", "--from", standby.address)
+        primary.run("mirror", "promote", "*", "--quiet-ms", "100")
+        self.assertEqual(queue.describe()["state"], "Empty")
+        self.assertEqual(self.drain(queue), [])
+
+    def test_a_job_that_was_finished_at_the_standby_does_not_hide_the_others(self):
+        primary, standby = (Cairn(self.lab, name) for name in ("active", "passive"))
+        queue = self.declare("stray", cluster=primary)
+        self.send_delayed(queue, 1, days=1)
+        queue.send(*range(10))
+        standby.run("mirror", "run", "--once", "--from", primary.address)
+        copy = Queue(standby, queue.name)
+        copy.acknowledge(copy.take(1))
+        self.drain(queue)
+        standby.fails("mirror", "verify", saying="other finished jobs")
+        standby.fails("mirror", "promote", "*", "--quiet-ms", "100", saying="other finished jobs")
 
 
 class ArchiveTest(QueueTest):

@@ -136,6 +136,17 @@ class ScopeTest(SitesTest):
         self.east.run("mirror", "promote", "lost", "--quiet-ms", "0", *self.from_west)
         self.assertNotIn("leaver", self.east.run("user", "list"))
 
+    def test_the_failback_of_some_topics_undoes_no_revocation(self):
+        fill(self.east, "logs")
+        self.west.run(*ONCE, *self.from_east, *ALL_ACCESS)
+        self.west.run("mirror", "promote", "shop-*", "--force")
+        self.west.run("user", "delete", "leaver")
+        self.east.run(*ONCE, "--adopt", "shop-*", *self.from_west)
+        promote = ("mirror", "promote", "shop-*", "--quiet-ms", "0", *self.from_west)
+        self.east.fails(*promote, saying="(?s)user leaver: exists only here.*repeat here the revocations")
+        self.east.run("user", "delete", "leaver")
+        self.east.run(*promote)
+
     def test_an_active_site_keeps_its_rules_when_it_adopts_one_topic(self):
         fill(self.east, "trial")
         self.fail_over(*ALL_ACCESS)

@@ -63,8 +63,43 @@ class AccessTest(SitesTest):
         mirror.popen.terminate()
         self.assertEqual(mirror.popen.wait(), 0)
 
+    def test_verify_and_promote_say_that_the_source_hides_groups(self):
+        self.east.run("consume", "shop-orders", "--group", "audit", "-n", "2")
+        for command in (("verify",), ("promote", "--quiet-ms", "0")):
+            said = self.warnings("mirror", *command, "shop-orders", *self.source("shop"))
+            self.assertIn("groups that this user may not describe", said)
+
+
+class CasbinTest(SitesTest):
+    def test_a_stored_policy_does_not_keep_deleted_users(self):
+        model = self.lab.write(
+            "model.conf",
+            "[request_definition]\nr = sub, obj, act\n[policy_definition]\np = sub, obj, act\n"
+            "[policy_effect]\ne = some(where (p.eft == allow))\n[matchers]\nm = r.sub == p.sub\n",
+        )
+        policy, login = self.lab.write("policy.csv", "p, admin, *, *\n"), self.login("admin")
+        flags = ("--passwords", "--admin-password-file", login[-1], "--acl-from-cluster")
+        flags += ("--acl-model-file", model, "--acl-policy-file", policy)
+        east, west = (Cairn(self.lab, name, flags=flags, login=login) for name in ("east", "west"))
+        east.run("acl", "set", "--model", model, "--policy", policy)
+        fill(east, "orders")
+        west.run("user", "set", "former", "--new-password-file", self.login("former")[-1])
+        source = ("--from", east.address, "--from-user", "admin", "--from-password-file", login[-1])
+        west.run("mirror", "run", "--once", *source, "--access", "--delete-access")
+        self.assertNotIn("former", west.run("user", "list"))
+
 
 class SettingsTest(SitesTest):
+    def test_a_batch_limit_admits_the_same_records_at_both_sites(self):
+        east, west = Cairn(self.lab, "east"), Cairn(self.lab, "west")
+        east.run("topic", "create", "t", "--max-batch-bytes", "64KiB")
+        for change in ((), ("--config", "max.message.bytes=100000"), ("--delete-config", "max.message.bytes")):
+            if change:
+                east.run("topic", "alter", "t", *change)
+            west.run("mirror", "run", "--once", "--from", east.address)
+            west.run("mirror", "verify")
+            self.assertEqual(*("max.message.bytes" in site.run("topic", "describe", "t") for site in (east, west)))
+
     def test_a_standby_follows_both_size_limits(self):
         east, west = Cairn(self.lab, "east"), Cairn(self.lab, "west")
         east.run("topic", "create", "t", "--max-batch-bytes", "2MiB")

@@ -92,11 +92,15 @@ AccessFindings CompareAccess(const state::StateReading& source, const state::Sta
       MakePlan(here.state, source.state, {.deletes = stored.has_access() || stored.is_reversed});
   const std::vector<std::string> missing_users = std::exchange(plan.missing_users, {});
   found.warnings = OmissionsOf(plan);
+  bool keeps_access = !found.differences.empty();
   for (const state::Change& change : plan.changes) {
     if (change.action == state::Action::kDelete) {
+      keeps_access = true;
       (stored.is_exact() ? found.differences : found.warnings)
           .push_back(change.subject + ": exists only here");
     } else if (IsMissingAccess(change, here.state)) {
+      const auto* const rule = std::get_if<security::AclRule>(&change.edit);
+      keeps_access = keeps_access || (rule != nullptr && rule->deny);
       found.differences.push_back(change.subject + ": is missing here");
     } else {
       found.warnings.push_back(base::StrCat(
@@ -105,8 +109,8 @@ AccessFindings CompareAccess(const state::StateReading& source, const state::Sta
   }
   // Without verifiers, the operator creates the users.
   const bool lacks_users = !missing_users.empty() && stored.scope && stored.scope->with_verifiers;
-  found.blocks_promotion =
-      stored.is_exact() && (found.is_unverified || lacks_users || !found.differences.empty());
+  const bool differs = found.is_unverified || lacks_users || !found.differences.empty();
+  found.blocks_promotion = (stored.is_exact() && differs) || (stored.is_mutual() && keeps_access);
   ptrdiff_t place = 0;
   for (const std::string& user : missing_users)
     found.differences.insert(found.differences.begin() + place++,
@@ -207,6 +211,17 @@ absl::StatusOr<AccessFindings> MirrorAccess::Compare(const std::vector<broker::T
   }
   ShortenAccessLines(found.differences);
   return found;
+}
+
+std::vector<std::string> MirrorAccess::FindHiddenGroups(
+    const std::vector<broker::TopicInfo>& topics) {
+  const auto is_read_only = [](const auto& topic) { return topic.settings.mirror.is_read_only(); };
+  // A source that gives no answer by gRPC is treated like Apache Kafka.
+  if (std::ranges::none_of(topics, is_read_only) || !source_.HidesGroups().value_or(false))
+    return {};
+  return {
+      "the source has groups that this user may not describe; if they read these topics, their "
+      "offsets are not copied"};
 }
 
 absl::Status MirrorAccess::CheckIsStandby() {
@@ -327,9 +342,10 @@ absl::Status MirrorAccess::CopyRules(const client::MirrorScope& scope, bool dry_
                                                  " denies reading some access rules")));
     }
   }
-  const bool deletes = scope.deletes && source.warnings.empty();
+  const bool deletes = scope.deletes && !source.lacks_entries;
   if (deletes != scope.deletes) {
     notes_.Once("warning: no access rules are deleted, because some of the source's are left out");
+    is_suspended_ = true;
   }
   const state::Plan plan = MakePlan(here.state, source.state, {.deletes = deletes});
   for (const std::string& line : OmissionsOf(plan)) notes_.Once("warning: " + line);

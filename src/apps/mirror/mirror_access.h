@@ -56,6 +56,9 @@ class MirrorAccess {
   // only a warning if the mirror has just some topics of the source.
   absl::StatusOr<AccessFindings> Compare(const std::vector<broker::TopicInfo>& topics);
 
+  // A line if the source hides groups, whose offsets in `topics` are then not copied.
+  std::vector<std::string> FindHiddenGroups(const std::vector<broker::TopicInfo>& topics);
+
   // Stores the scope, copies what it covers, and logs each change. Errors: also MIRROR_STOPPED,
   // without any change, once a selected topic is promoted; and after the other changes if a cluster
   // denies access to users, ACLs or quotas.
@@ -86,7 +89,7 @@ class MirrorAccess {
   std::optional<client::Mirrors> source_mirrors_;
   absl::Status source_error_;  // why source_mirrors_ has no topics
   bool has_stored_ = false;
-  bool is_suspended_ = false;  // in the last round, by a writable topic
+  bool is_suspended_ = false;  // the last round has left out a part of the scope
   std::atomic<int64_t> behind_since_ms_ = INT64_MAX;
 };
 

@@ -54,7 +54,7 @@ absl::Status RequireSameAccess(const MirrorJob& job) {
   const auto is_promoted = [](const auto& topic) { return topic.settings.mirror->is_promoted(); };
   if (std::ranges::all_of(job.topics, is_promoted)) return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(const StoredScope stored, job.access.ReadScope());
-  if (!stored.is_exact()) {
+  if (!stored.is_exact() && !stored.is_mutual()) {
     WarnOfAccess(job);
     return absl::OkStatus();
   }
@@ -63,11 +63,18 @@ absl::Status RequireSameAccess(const MirrorJob& job) {
   AccessFindings found;
   do {
     CAIRN_ASSIGN_OR_RETURN(found, job.access.Compare(job.topics));
-  } while (found.blocks_promotion && !found.is_unverified && job.context.NowMs() < deadline_ms &&
-           job.stop.Pause(kPauseMs));
+  } while (found.blocks_promotion && !found.is_unverified && !stored.is_mutual() &&
+           job.context.NowMs() < deadline_ms && job.stop.Pause(kPauseMs));
   for (const auto* lines : {&found.differences, &found.warnings, &found.unchecked})
     LogWarnings(job, *lines);
   if (!found.blocks_promotion) return absl::OkStatus();
+  if (stored.is_mutual()) {
+    return mirror::Stopped(
+        "this cluster grants access that the source does not, and each mirrors topics of the "
+        "other, "
+        "so revoked access could return; repeat here the revocations that were made at the source, "
+        "and then add --data-only");
+  }
   return mirror::Stopped(base::StrCat(
       "users, ACLs or quotas ",
       found.is_unverified ? "could not be compared" : "differ from the source",
@@ -203,6 +210,7 @@ absl::Status VerifyMirror(const MirrorJob& job) {
   AppendLines(result->differences, omitted.missing);
   AppendLines(result->warnings, omitted.warnings);
   AppendLines(result->unchecked, omitted.unchecked);
+  AppendLines(result->unchecked, job.access.FindHiddenGroups(job.topics));
   AccessFindings access;
   if (!job.flags.data_only) {
     CAIRN_ASSIGN_OR_RETURN(access, job.access.Compare(job.topics));
@@ -232,6 +240,7 @@ absl::Status PromoteMirror(const MirrorJob& job) {
                 job.flags.client, job.flags.yes));
   } else {
     CAIRN_RETURN_IF_ERROR(RequireComplete(job, "nothing was promoted"));
+    LogWarnings(job, job.access.FindHiddenGroups(job.topics));
     CAIRN_RETURN_IF_ERROR(mirror::About("nothing was promoted", WarnOfSchemas(job, notes)));
     if (!job.flags.data_only)
       CAIRN_RETURN_IF_ERROR(mirror::About("nothing was promoted", RequireSameAccess(job)));

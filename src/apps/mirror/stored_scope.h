@@ -17,10 +17,12 @@ struct StoredScope {
   bool is_reversed = false;
   // A writable topic that shows that this cluster is in use. Its rules must then not be replaced.
   std::string active_topic = {};
-  // The source still follows this cluster's rules, so its own are never the newer ones.
+  // The source still follows this cluster in some topic, so its rules are never copied here.
   bool source_is_standby = false;
 
   bool has_access() const { return scope && scope->access; }
+  // Each cluster follows the other in some topics, so either may have the newer rules.
+  bool is_mutual() const { return has_access() && source_is_standby && is_reversed; }
   // Whether this cluster must have no rule that the source lacks.
   bool is_exact() const {
     return has_access() && !source_is_standby &&

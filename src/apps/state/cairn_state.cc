@@ -100,7 +100,7 @@ class CairnStateReader {
     }
     CAIRN_ASSIGN_OR_RETURN(const AccessPolicyInfo policy, admin_.GetAccessPolicy());
     if (policy.in_use && policy.version > 0) {
-      read_.LeaveOut("the Casbin policy", "save it with `cairn acl get`");
+      read_.warnings.emplace_back("left out the Casbin policy: save it with `cairn acl get`");
     }
     return absl::OkStatus();
   }

@@ -5,6 +5,7 @@
 #include "apps/state/cairn_state.h"
 #include "apps/state/kafka_state.h"
 #include "base/status_macros.h"
+#include "client/state_calls.h"
 #include "mirror/context.h"
 
 namespace cairn::apps {
@@ -42,6 +43,14 @@ absl::StatusOr<client::Mirrors> SourceState::ReadMirrors() {
   if (!is_cairn) return client::Mirrors();
   CAIRN_ASSIGN_OR_RETURN(const auto connection, ConnectByGrpc());
   return client::ListMirrors(connection->impl());
+}
+
+absl::StatusOr<bool> SourceState::HidesGroups() {
+  CAIRN_ASSIGN_OR_RETURN(const bool is_cairn, IsCairn());
+  if (!is_cairn) return false;
+  CAIRN_ASSIGN_OR_RETURN(const auto connection, ConnectByGrpc());
+  CAIRN_ASSIGN_OR_RETURN(const auto groups, client::ListGroupIds(connection->impl()));
+  return groups.incomplete;
 }
 
 absl::StatusOr<state::StateReading> SourceState::ReadOnce(const state::StateRequest& request) {

@@ -27,6 +27,9 @@ class SourceState {
   absl::StatusOr<state::StateReading> Read(const state::StateRequest& request);
   // The source's own mirror topics; none for Apache Kafka. One attempt.
   absl::StatusOr<client::Mirrors> ReadMirrors();
+  // Whether the source has groups that the user may not describe; Apache Kafka does not say. One
+  // attempt.
+  absl::StatusOr<bool> HidesGroups();
   // Of the cluster that answered last.
   const std::string& cluster_id() const { return cluster_id_; }
 

@@ -10,6 +10,7 @@
 #include "absl/strings/numbers.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/batch_rules.h"
 #include "broker/internal_topic.h"
 #include "broker/record_limit.h"
 #include "broker/topic_configs.h"
@@ -149,14 +150,21 @@ class ConfigsAnswer {
            .type = static_cast<int8_t>(config.type)},
           ConfigDocumentation(name), std::move(config.default_value), entry);
     }
-    // Only by name, for `cairn mirror`: tools that copy all configs would offer it to Apache Kafka.
-    if (resource.names && std::ranges::count(*resource.names, broker::kRecordLimit) > 0) {
-      Add({.name = broker::kRecordLimit,
-           .value = Keep(base::StrCat(topic->settings.max_record_bytes)),
+    // Only by name, for `cairn mirror`: tools that copy all configs would offer them to Kafka.
+    const auto add_limit = [&](std::string_view name, int64_t bytes, std::string_view meaning) {
+      if (!resource.names || std::ranges::count(*resource.names, name) == 0) return;
+      Add({.name = name,
+           .value = Keep(base::StrCat(bytes)),
            .read_only = true,
            .source = static_cast<int8_t>(ConfigSource::kTopic),
            .type = static_cast<int8_t>(ConfigType::kInt32)},
-          "The largest record that the topic accepts.", std::nullopt, entry);
+          meaning, std::nullopt, entry);
+    };
+    add_limit(broker::kRecordLimit, topic->settings.max_record_bytes,
+              "The largest record that the topic accepts.");
+    if (!broker::HasKafkaLimit(topic->settings)) {
+      add_limit(broker::kNativeBatchLimit, topic->settings.max_batch_bytes,
+                "The largest batch of several records that the topic accepts.");
     }
     return std::nullopt;
   }

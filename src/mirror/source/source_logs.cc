@@ -110,6 +110,19 @@ std::vector<absl::StatusOr<uint64_t>> ListOffsets(KafkaClient& kafka,
 
 }  // namespace
 
+absl::StatusOr<std::optional<uint64_t>> FindSourceOffset(KafkaClient& kafka, const Route& route,
+                                                         int64_t timestamp_ms) {
+  using Found = std::optional<uint64_t>;
+  return AskEachLeader<Found, kafka::ListOffsetsResponse>(
+             kafka, {&route}, "list offsets", kafka::ListOffsetsRequest(),
+             [timestamp_ms](size_t, auto& partition) { partition.timestamp = timestamp_ms; },
+             [](size_t, const auto& partition) -> absl::StatusOr<Found> {
+               return partition.offset < 0 ? Found()
+                                           : Found(static_cast<uint64_t>(partition.offset));
+             })
+      .front();
+}
+
 std::vector<absl::StatusOr<SourceRange>> ReadSourceRanges(KafkaClient& kafka,
                                                           const std::vector<const Route*>& routes) {
   // In this order, each offset is at most the next one, although the log moves on.

@@ -31,6 +31,10 @@ std::vector<absl::StatusOr<SourceRange>> ReadSourceRanges(KafkaClient& kafka,
 std::vector<absl::StatusOr<SourceRange>> ReadSourceRanges(KafkaClient& kafka,
                                                           const SourceTopic& topic);
 
+// The first offset with a timestamp from `timestamp_ms` on; nullopt if there is none.
+absl::StatusOr<std::optional<uint64_t>> FindSourceOffset(KafkaClient& kafka, const Route& route,
+                                                         int64_t timestamp_ms);
+
 // Only their high watermarks.
 std::vector<absl::StatusOr<uint64_t>> ReadSourceEnds(KafkaClient& kafka,
                                                      const std::vector<const Route*>& routes);

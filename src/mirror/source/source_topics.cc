@@ -38,10 +38,11 @@ SourceTopic TopicOf(const kafka::MetadataResponse::Topic& from,
   return topic;
 }
 
-// cairn reveals this setting only by name. Other brokers ignore or reject the name.
+// cairn reveals these settings only by name. Other brokers ignore or reject the names.
 void AddRecordLimits(KafkaClient& kafka, kafka::DescribeConfigsRequest request,
                      std::map<std::string, absl::StatusOr<Configs>>& configs) {
-  for (auto& resource : request.resources) resource.names = std::vector{broker::kRecordLimit};
+  for (auto& resource : request.resources)
+    resource.names = std::vector{broker::kRecordLimit, broker::kNativeBatchLimit};
   const auto reply = kafka.CallAny<kafka::DescribeConfigsResponse>(request);
   if (!reply.ok()) {
     for (const auto& resource : request.resources)

@@ -44,7 +44,7 @@ absl::StatusOr<SourceMetadata> ReadMetadata(KafkaClient& kafka,
 
 using Configs = std::map<std::string, std::string>;
 
-// The effective configs of each topic in `names`; from cairn, also broker::kRecordLimit.
+// The effective configs of each topic in `names`; from cairn, also those of broker/record_limit.h.
 std::map<std::string, absl::StatusOr<Configs>> ReadConfigs(KafkaClient& kafka,
                                                            const std::vector<std::string>& names);
 
