@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -20,6 +21,18 @@ absl::Status BeforeStart(std::string_view what, uint64_t asked, uint64_t start) 
 absl::Status CutMeanwhile(Index index) {
   return absl::AbortedError(
       base::StrCat("the log was truncated while index ", index.value(), " was being read"));
+}
+
+// From the error of a read at `index`, if only that entry's body is corrupt.
+std::optional<TermStart> TermOfCorruptEntry(const absl::Status& error, Index index) {
+  auto info = base::GetErrorInfo(error);
+  int32_t term = 0;
+  uint64_t offset = 0;
+  if (!absl::IsDataLoss(error) || !info || !absl::SimpleAtoi(info->metadata["term"], &term) ||
+      !absl::SimpleAtoi(info->metadata["first_offset"], &offset)) {
+    return std::nullopt;
+  }
+  return TermStart{Term(term), index, Offset(offset)};
 }
 
 // After a failed sync, a store may lack entries until the journal has restored them.
@@ -297,9 +310,16 @@ absl::StatusOr<std::vector<TermStart>> Log::Terms() const {
 }
 
 absl::StatusOr<TermStart> Log::TermStartAt(Index index) const {
-  CAIRN_ASSIGN_OR_RETURN(const auto entries, ReadByIndex(index, index + 1, 1));
-  if (entries.empty()) return CutMeanwhile(index);
-  const EntryHeader& header = entries.front().header;
+  const auto entries = ReadByIndex(index, index + 1, 1);
+  if (!entries.ok()) {
+    // Nothing may be appended after a corrupt last entry, so its log must wait for its repair.
+    const auto known =
+        index + 1 < end_index() ? TermOfCorruptEntry(entries.status(), index) : std::nullopt;
+    if (known) return *known;
+    return entries.status();
+  }
+  if (entries->empty()) return CutMeanwhile(index);
+  const EntryHeader& header = entries->front().header;
   return TermStart{header.term, header.index, header.base_offset};
 }
 

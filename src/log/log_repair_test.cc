@@ -171,6 +171,15 @@ TEST_F(SegmentRepairTest, DamageThatAReadMeetsIsNotedAndRepaired) {
   ExpectRepaired();
 }
 
+TEST_F(SegmentRepairTest, ACorruptBodyAtTheEndOfASegmentHidesNoTerm) {
+  const std::string store = Store(Bases()[1]);
+  ASSERT_TRUE(fs_->FlipBit(store, 8 * (fs_->Stat(store)->size_bytes - 10)).ok());
+  Open();
+  Sweep(*log_);
+  ASSERT_TRUE(log_->damaged());
+  EXPECT_TRUE(log_->Terms().ok()) << log_->Terms().status();
+}
+
 TEST_F(SegmentRepairTest, DamageThatAReadMetIsKnownToTheNextOpening) {
   ASSERT_TRUE(fs_->FlipBit(Store(Bases()[1]), 8 * 20'000).ok());
   Open();

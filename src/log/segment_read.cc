@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_format.h"
 #include "base/crc32c.h"
+#include "base/error_info.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "base/uninitialized.h"
@@ -222,6 +223,14 @@ class Walk {
                  options_.from_index.value_or(Index()), header.index});
   }
 
+  // For Log::TermStartAt: the intact header of a corrupt entry still proves its term.
+  static absl::Status WithTerm(const absl::Status& lost, Term term) {
+    auto info = base::GetErrorInfo(lost);
+    if (!info) return lost;
+    info->metadata["term"] = base::StrCat(term.value());
+    return base::WithErrorInfo(lost, *info);
+  }
+
   absl::Status Lost(const Damage& damage) const {
     if (met_ != nullptr) *met_ = damage;
     return DamageError(damage);
@@ -258,7 +267,9 @@ class Walk {
         }
       }
     }
-    if (hides) return Lost(damage);
+    const bool is_asked_for = bad.header_intact && options_.from_index == damage.first_index &&
+                              damage.end_index == damage.first_index + 1;
+    if (hides) return is_asked_for ? WithTerm(Lost(damage), bad.header.term) : Lost(damage);
     position_ = bad.next_position;
     expected_.reset();
     walked_.reset();

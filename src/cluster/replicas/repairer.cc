@@ -39,18 +39,26 @@ bool HasAllRecords(env::FileSystem& fs, const log::RepairTarget& target) {
   return header.ok() && header->format < log::kCleanedStoreFormat;
 }
 
-// Where the log could begin without its first damage, if all records in there have been deleted.
-std::optional<log::LogStart> FindStartAfterDeletedDamage(GroupId group, const log::Log& log) {
+// The log's first damage, if all its records have been deleted and an entry follows it.
+std::optional<log::Damage> FindDeletedDamage(GroupId group, const log::Log& log) {
   const std::vector<log::Damage> damages = log.damages();
   if (group == kControllerGroup || damages.empty()) return std::nullopt;
   const log::Damage& damage = *std::ranges::min_element(damages, {}, &log::Damage::first_offset);
   const bool is_deleted =
       damage.first_offset < log.start_offset() && damage.end_offset <= log.start_offset();
-  if (!is_deleted || damage.end_index == Index() || damage.end_index >= log.end_index())
-    return std::nullopt;
-  const auto term = log.TermAt(damage.end_index - 1);
-  if (!term.ok()) return std::nullopt;
-  return log::LogStart{.offset = damage.end_offset, .index = damage.end_index, .term = *term};
+  const bool has_successor = damage.end_index != Index() && damage.end_index < log.end_index();
+  return is_deleted && has_successor ? std::optional(damage) : std::nullopt;
+}
+
+// Where the log begins without `damage`. Blocking.
+absl::StatusOr<log::LogStart> FindStartAfter(const log::Damage& damage, const log::Log& log) {
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<log::TermStart> terms, log.Terms());
+  log::LogStart start{.offset = damage.end_offset, .index = damage.end_index};
+  start.term = log.first().term;
+  for (const log::TermStart& term : terms) {
+    if (term.first_index < start.index) start.term = term.term;
+  }
+  return start;
 }
 
 std::string DescribeLoss(const consensus::RaftReplica& replica) {
@@ -283,13 +291,18 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
 
   // Waiting cannot help if the entries are corrupt on every replica, and would stop all writes.
   void OnLostEverywhere() {
-    const auto first = FindStartAfterDeletedDamage(patient_.group, *patient_.log);
-    if (first && first->index > repair_->next_index())
-      return TakePruned(*first, patient_.log->start_offset(), "");
-
     if (patient_.group != kControllerGroup && patient_.replica != nullptr)
       patient_.loop->Post([replica = patient_.replica] { replica->TolerateDamage(); });
-    Finish(absl::UnavailableError(sources_.empty() ? kNoSource : why_));
+    const auto deleted = FindDeletedDamage(patient_.group, *patient_.log);
+    if (!deleted || deleted->end_index <= repair_->next_index())
+      return Finish(absl::UnavailableError(sources_.empty() ? kNoSource : why_));
+
+    OnReader([self = shared_from_this(), damage = *deleted] {
+      const auto first = FindStartAfter(damage, *self->patient_.log);
+      if (!first.ok()) return self->FinishFromReader(first.status());
+      self->OnLoop(
+          [self, first] { self->TakePruned(*first, self->patient_.log->start_offset(), ""); });
+    });
   }
 
   // The source has removed the damaged entries by retention or a snapshot, so this log drops them,
@@ -447,7 +460,7 @@ void Repairer::Look() {
     attempts.duty->MarkDue();
     if (job_ != nullptr || attempts.next_ms > now_ms) continue;
     std::vector<NodeId> sources = dependencies_.sources(patient.group);
-    if (sources.empty() && !FindStartAfterDeletedDamage(patient.group, *patient.log)) {
+    if (sources.empty() && !FindDeletedDamage(patient.group, *patient.log)) {
       attempts.words = kNoSource;
       attempts.duty->Report(absl::FailedPreconditionError(attempts.words));
       continue;
