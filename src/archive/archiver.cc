@@ -114,12 +114,17 @@ void Archiver::WriteNext() {
   Build(*last_->producers);
 }
 
+// The marker is read first, so that no other leader can move it past the end that is found.
 void Archiver::FindEnd() {
-  FindLastObject(*dependencies_.store, options_.folder, committed_.end_offset,
-                 [self = shared_from_this()](absl::StatusOr<std::optional<LastObject>> found) {
-                   if (!found.ok()) return self->Fail(found.status());
-                   self->TakeEnd(*found);
-                 });
+  FindStart(*dependencies_.store, options_.folder,
+            [self = shared_from_this()](const absl::StatusOr<std::optional<Offset>>& marked) {
+              if (!marked.ok()) return self->Fail(marked.status());
+              FindLastObject(
+                  *self->dependencies_.store, self->options_.folder, self->committed_.end_offset,
+                  [self, start = *marked](absl::StatusOr<std::optional<LastObject>> found) {
+                    found.ok() ? self->TakeEnd(start, *found) : self->Fail(found.status());
+                  });
+            });
 }
 
 absl::Status Archiver::CheckReaches(Offset end) const {
@@ -136,16 +141,30 @@ absl::Status Archiver::CheckReaches(Offset end) const {
       needed.value(), "`"));
 }
 
-void Archiver::TakeEnd(const std::optional<LastObject>& found) {
+void Archiver::TakeEnd(std::optional<Offset> marked, const std::optional<LastObject>& found) {
+  const Offset end = found ? found->tail.summary.end.offset : Offset();
   // A new object would take the name of a missing one, or overlap it.
-  const absl::Status reaches = CheckReaches(found ? found->tail.summary.end.offset : Offset());
+  const absl::Status reaches = CheckReaches(end);
   is_short_ = absl::IsDataLoss(reaches);
   if (!reaches.ok()) return Fail(reaches);
+  // The next records would count as deleted.
+  if (committed_.log != nullptr && marked > std::max(end, committed_.log->start_offset())) {
+    return Fail(base::MakeError(
+        absl::StatusCode::kFailedPrecondition,
+        base::StrCat("the archive ends at offset ", end.value(), ", before its start marker ",
+                     ObjectName(StartFolder(options_.folder), *marked),
+                     "; restore the missing objects, or delete that marker"),
+        kConflictReason));
+  }
 
   if (!found) {
-    if (committed_.log != nullptr && committed_.log->first().offset > Offset(0))
-      return BeginAtLogStart();
-    return ContinueAfter({.producers = ""}, std::nullopt);
+    Last last{.producers = ""};
+    // There was a chain, and it was removed from outside. A skip would hide that.
+    if (marked && committed_.log != nullptr && committed_.log->first().offset > Offset()) {
+      const log::LogStart first = committed_.log->first();
+      last.end = {.offset = first.offset, .index = first.index, .term = first.term};
+    }
+    return ContinueAfter(std::move(last), std::nullopt);
   }
   const ObjectSummary& summary = found->tail.summary;
   if (summary.chain != options_.chain) {
@@ -200,20 +219,6 @@ void Archiver::CheckShortChain(Last last, int64_t written_ms) {
                 }
                 self->ContinueAfter(std::move(last), written_ms);
               });
-}
-
-void Archiver::BeginAtLogStart() {
-  FindStart(*dependencies_.store, options_.folder,
-            [self = shared_from_this()](const absl::StatusOr<std::optional<Offset>>& noted) {
-              if (!noted.ok()) return self->Fail(noted.status());
-              Last last{.producers = ""};
-              // There was a chain, and it was removed from outside. A skip would hide that.
-              if (*noted && self->committed_.log != nullptr) {
-                const log::LogStart first = self->committed_.log->first();
-                last.end = {.offset = first.offset, .index = first.index, .term = first.term};
-              }
-              self->ContinueAfter(std::move(last), std::nullopt);
-            });
 }
 
 void Archiver::ContinueAfter(Last last, std::optional<int64_t> written_ms) {

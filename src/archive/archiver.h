@@ -129,11 +129,9 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
   bool NeedsEndNote() const;
   void WriteEndNote();
   void FindEnd();
-  void TakeEnd(const std::optional<LastObject>& found);
+  void TakeEnd(std::optional<Offset> marked, const std::optional<LastObject>& found);
   // Errors: DATA_LOSS if a chain that ends at `end` lacks records that the log has dropped.
   absl::Status CheckReaches(Offset end) const;
-  // The store has no chain, and the log has lost its first records.
-  void BeginAtLogStart();
   // The chain ends before the log's start.
   void CheckShortChain(Last last, int64_t written_ms);
   // The chain ends after the log's end.

@@ -466,12 +466,15 @@ void ChainReader::CancelPrefetch(Offset from) {
 void ChainReader::RequestTime(int64_t timestamp_ms) {
   // One search at a time, because clients choose the times, and each search takes several requests.
   if (std::exchange(is_searching_time_, true)) return;
+  Offset start = ListedChain::kNoEnd;
   Offset end_hint;
+  const Offset deleted_before = dependencies_.trimmed().value_or(TrimmedRange()).deleted_before;
   {
     const base::MutexLock lock(mutex_);
+    if (range_) start = std::max({range_->start, marked_start_, deleted_before});
     if (range_) end_hint = range_->end;
   }
-  SearchTime(*dependencies_.store, folder_, shared_from_this(), end_hint, timestamp_ms,
+  SearchTime(*dependencies_.store, folder_, shared_from_this(), start, end_hint, timestamp_ms,
              [self = shared_from_this(), timestamp_ms](const absl::StatusOr<Offset>& found) {
                self->is_searching_time_ = false;
                self->CacheAnswer({Kind::kTime, timestamp_ms},

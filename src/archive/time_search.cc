@@ -23,12 +23,14 @@ constexpr int kMaxInterpolations = 10;
 class TimeSearch : public std::enable_shared_from_this<TimeSearch> {
  public:
   TimeSearch(env::ObjectStore& store, std::string folder, std::shared_ptr<ChainReader> reader,
-             int64_t timestamp_ms, absl::AnyInvocable<void(absl::StatusOr<Offset>)> done)
+             Offset start, int64_t timestamp_ms,
+             absl::AnyInvocable<void(absl::StatusOr<Offset>)> done)
       : store_(store),
         folder_(std::move(folder)),
         reader_(std::move(reader)),
         timestamp_ms_(timestamp_ms),
-        done_(std::move(done)) {}
+        done_(std::move(done)),
+        excluded_before_(start) {}
 
   void ListAndProbe(PageTarget target) {
     ListChainPage(store_, folder_, target,
@@ -81,6 +83,7 @@ class TimeSearch : public std::enable_shared_from_this<TimeSearch> {
     } else if (is_first_probe()) {
       return done_(end.offset);
     } else {
+      excluded_before_ = std::max(excluded_before_, end.offset);
       const bool ends_page = page_.has_more && &object == &page_.objects.back();
       low_ = std::max(low_ + 1, ends_page ? end.offset : page_.NextAfter(object));
     }
@@ -135,6 +138,11 @@ class TimeSearch : public std::enable_shared_from_this<TimeSearch> {
     for (const log::Entry& entry : **read) {
       const auto found = log::FirstRecordAt(entry, timestamp_ms_, from);
       if (!found.ok()) return done_(found.status());
+      // After a hole, a match in the first record may not be the first match.
+      const bool may_be_in_hole = *found && **found == entry.header.base_offset &&
+                                  excluded_before_ < found_.summary.first_offset;
+      const Offset hole = std::exchange(excluded_before_, ListedChain::kNoEnd);
+      if (may_be_in_hole) return Read(hole);
       if (*found) return done_(**found);
     }
     Read((*read)->empty() ? from : (*read)->back().header.end_offset());
@@ -145,6 +153,7 @@ class TimeSearch : public std::enable_shared_from_this<TimeSearch> {
   const std::shared_ptr<ChainReader> reader_;  // shared with the partition's readers
   const int64_t timestamp_ms_;
   absl::AnyInvocable<void(absl::StatusOr<Offset>)> done_;
+  Offset excluded_before_;  // the record is not before it
   ListedChain page_;
   // The wanted object begins in [low_, high_]. `found_` is the tail of the object at high_.
   Offset low_;
@@ -159,9 +168,9 @@ class TimeSearch : public std::enable_shared_from_this<TimeSearch> {
 }  // namespace
 
 void SearchTime(env::ObjectStore& store, std::string folder, std::shared_ptr<ChainReader> reader,
-                Offset end_hint, int64_t timestamp_ms,
+                Offset start, Offset end_hint, int64_t timestamp_ms,
                 absl::AnyInvocable<void(absl::StatusOr<Offset>)> done) {
-  std::make_shared<TimeSearch>(store, std::move(folder), std::move(reader), timestamp_ms,
+  std::make_shared<TimeSearch>(store, std::move(folder), std::move(reader), start, timestamp_ms,
                                std::move(done))
       ->ListAndProbe(PageTarget::Last(end_hint));
 }

@@ -14,11 +14,11 @@
 namespace cairn::archive {
 
 // Calls `done`, on the store's executor, with the first offset in `folder` whose record has a
-// timestamp >= timestamp_ms, or with the chain's end if there is none. `end_hint` estimates that
-// end. Reads the tails of a few objects, and the records through `reader`. Errors: those of the
-// store and the reader.
+// timestamp >= timestamp_ms, or with the chain's end if there is none. `start` is the log's start,
+// and `end_hint` estimates that end. Reads the tails of a few objects, and the records through
+// `reader`. Errors: those of the store and the reader, also if the record may be in a lost object.
 void SearchTime(env::ObjectStore& store, std::string folder, std::shared_ptr<ChainReader> reader,
-                Offset end_hint, int64_t timestamp_ms,
+                Offset start, Offset end_hint, int64_t timestamp_ms,
                 absl::AnyInvocable<void(absl::StatusOr<Offset>)> done);
 
 }  // namespace cairn::archive

@@ -143,6 +143,27 @@ class LossesTest(unittest.TestCase):
         self.cluster.run(*restore)
         self.assertEqual(self.cluster.run_until_ok("consume", "linked").split(), ["third"])
 
+    def test_a_search_by_time_does_not_pass_over_a_lost_object(self):
+        self.cluster.run("topic", "create", "events", "--segment-ms", "1s", "--local-retention-ms", "1s")
+        for second in (1, 2, 3):
+            self.cluster.run("produce", "events", "--jsonl", stdin=f'{{"value": "at-{second}", "timestamp_ms": {second}000}}')
+            self.cluster.run_until_ok("archive", "flush", "events")
+        self.cluster.run_until_ok("archive", "status", "events", saying="on disks from 3")
+        (middle,) = self.store.glob(f"*/topics/events~*/0/{1:020}")
+        middle.unlink()
+        self.cluster.fails("consume", "events", "--from", "1970-01-01T00:00:02Z", saying="missing from the archive")
+        self.assertEqual(self.cluster.run("consume", "events", "--from", "1970-01-01T00:00:01Z", "-n", "1"), "at-1\n")
+
+    def test_nothing_is_uploaded_before_the_start_marker_of_another_history(self):
+        self.cluster.run("topic", "create", "events")
+        self.write("events", "first")
+        (marker,) = wait_until(lambda: list(self.store.glob("*/starts/events~*/0/*")), "the marker is written")
+        self.cluster.nodes[0].stop()
+        foreign = marker.rename(marker.with_name(f"{9:020}"))
+        self.cluster.start_all()
+        self.cluster.run_until_ok("archive", "status", "events", saying="before its start marker")
+        self.assertTrue(foreign.exists())
+
     def test_a_damaged_entry_of_one_deleted_topic_blocks_no_other(self):
         for topic in ("damaged", "intact"):
             self.cluster.run("topic", "create", topic)
