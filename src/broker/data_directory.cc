@@ -45,6 +45,19 @@ absl::Status CheckUnused(env::FileSystem& fs, const std::string& path) {
   return absl::OkStatus();
 }
 
+// A disk may have been mounted over the directory. A file that cannot be read is replaced.
+absl::Status CheckIsOwn(env::FileSystem& fs, const std::string& path, const base::Uuid& node) {
+  const auto content = env::ReadChecksummedFile(fs, env::JoinPath(path, kIdentityFile),
+                                                kMaxSmallFileBytes, env::CorruptCopy::kLeave);
+  const auto stored = base::ParseJson(content.value_or(""));
+  if (!stored.is_object() || !stored.contains("node_id") || !stored.contains("node_uuid") ||
+      stored["node_uuid"] == node.ToString()) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(base::StrCat(
+      path, " now belongs to another node; was a disk mounted there after this node had started?"));
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(env::FileSystem& fs,
@@ -164,6 +177,7 @@ absl::Status DataDirectory::ParseIdentity(std::string_view content) {
 }
 
 absl::Status DataDirectory::SaveIdentity() const {
+  if (identity_.has_joined()) CAIRN_RETURN_IF_ERROR(CheckIsOwn(fs_, path_, identity_.node_uuid));
   nlohmann::ordered_json identity = {{"format", kDataFormatVersion},
                                      {"node_uuid", identity_.node_uuid.ToString()}};
   std::set<std::string> required = required_;

@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
-#include <set>
+#include <map>
 #include <sstream>
 #include <system_error>
 #include <vector>
@@ -15,6 +15,8 @@ namespace cairn::env {
 namespace {
 
 constexpr size_t kMountPointInFstab = 1;
+constexpr size_t kDeviceInMountinfo = 2;
+constexpr size_t kRootInMountinfo = 3;
 constexpr size_t kMountPointInMountinfo = 4;
 
 // Both files write a space as \040, and the like.
@@ -34,19 +36,41 @@ std::string Unescaped(std::string_view field) {
   return plain;
 }
 
-// The field with that number of each line that is no comment.
-std::set<std::string> FieldsOf(std::string_view text, size_t number) {
-  std::set<std::string> fields;
+using Row = std::vector<std::string>;
+
+// The lines that are no comments and have a mount point in that field, by their mount points.
+std::multimap<std::string, Row> RowsOf(std::string_view text, size_t point_field) {
+  std::multimap<std::string, Row> rows;
   std::istringstream lines{std::string(text)};
   for (std::string line; std::getline(lines, line);) {
     std::istringstream words(line);
-    const std::vector<std::string> found{std::istream_iterator<std::string>(words), {}};
-    if (found.size() <= number || found.front().starts_with('#')) continue;
-    std::string field = Unescaped(found[number]);
-    while (field.size() > 1 && field.ends_with('/')) field.pop_back();
-    fields.insert(std::move(field));
+    Row row{std::istream_iterator<std::string>(words), {}};
+    if (row.size() <= point_field || row.front().starts_with('#')) continue;
+    std::string point = Unescaped(row[point_field]);
+    while (point.size() > 1 && point.ends_with('/')) point.pop_back();
+    rows.emplace(std::move(point), std::move(row));
   }
-  return fields;
+  return rows;
+}
+
+// systemd mounts each writable directory of a service onto itself.
+bool IsMountedOntoItself(const std::string& point, const Row& mount,
+                         const std::multimap<std::string, Row>& mounts) {
+  return std::ranges::any_of(mounts, [&](const auto& outer) {
+    const std::string prefix = outer.first == "/" ? "" : outer.first;
+    if (!point.starts_with(prefix + "/")) return false;
+    const std::string root = Unescaped(outer.second[kRootInMountinfo]);
+    return outer.second[kDeviceInMountinfo] == mount[kDeviceInMountinfo] &&
+           (root == "/" ? "" : root) + point.substr(prefix.size()) ==
+               Unescaped(mount[kRootInMountinfo]);
+  });
+}
+
+// A bind mount or a subvolume may be meant to show the directory that is already there.
+bool MayMountOntoItself(const Row& listed) {
+  return std::any_of(listed.begin() + kMountPointInFstab + 1, listed.end(), [](const auto& field) {
+    return field == "btrfs" || field.find("bind") != std::string::npos;
+  });
 }
 
 std::string TextOf(const std::string& file) {
@@ -60,10 +84,17 @@ std::string TextOf(const std::string& file) {
 
 std::optional<std::string> FindMissingMount(std::string_view path, std::string_view fstab,
                                             std::string_view mountinfo) {
-  const std::set<std::string> mounted = FieldsOf(mountinfo, kMountPointInMountinfo);
-  for (const std::string& point : FieldsOf(fstab, kMountPointInFstab)) {
-    if (!point.starts_with('/') || point == "/" || mounted.contains(point)) continue;
-    if (path == point || path.starts_with(point + "/")) return point;
+  const auto mounts = RowsOf(mountinfo, kMountPointInMountinfo);
+  for (const auto& listed : RowsOf(fstab, kMountPointInFstab)) {
+    const std::string& point = listed.first;
+    const bool holds_path = path == point || path.starts_with(point + "/");
+    if (!point.starts_with('/') || point == "/" || !holds_path) continue;
+
+    const auto [first, end] = mounts.equal_range(point);
+    const bool is_mounted = std::any_of(first, end, [&](const auto& mount) {
+      return MayMountOntoItself(listed.second) || !IsMountedOntoItself(point, mount.second, mounts);
+    });
+    if (!is_mounted) return point;
   }
   return std::nullopt;
 }

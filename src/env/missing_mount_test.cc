@@ -23,6 +23,15 @@ TEST(MissingMountTest, ADiskOfFstabHasToBeMounted) {
   EXPECT_EQ(FindMissingMount("/mnt/usb disk/cairn", kFstab, kMounted), "/mnt/usb disk");
 }
 
+TEST(MissingMountTest, AWritableDirectoryOfASystemdServiceIsNoDisk) {
+  const std::string onto_itself = "40 22 8:1 /mnt/backup /mnt/backup rw - ext4 /dev/sda1 rw\n";
+  EXPECT_EQ(FindMissingMount("/mnt/backup", kFstab, kRootOnly + onto_itself), "/mnt/backup");
+  EXPECT_EQ(FindMissingMount("/mnt/backup", kFstab, kMounted + onto_itself), std::nullopt);
+  EXPECT_EQ(FindMissingMount("/mnt/backup", "/mnt/backup /mnt/backup none bind,nosuid 0 0\n",
+                             kRootOnly + onto_itself),
+            std::nullopt);
+}
+
 TEST(MissingMountTest, OtherDirectoriesAreNobodysBusiness) {
   for (const char* path : {"/mnt/backup2", "/mnt", "/var/backups", "/"}) {
     EXPECT_EQ(FindMissingMount(path, kFstab, kRootOnly), std::nullopt) << path;

@@ -14,6 +14,7 @@
 #include "apps/command.h"
 #include "apps/help/config_sections.h"
 #include "base/status_macros.h"
+#include "env/missing_mount.h"
 #include "server/run_server.h"
 #include "server/server_config.h"
 
@@ -41,9 +42,13 @@ absl::StatusOr<server::ServerConfig> Load(const ServerFlags& flags) {
 int Run(const ServerFlags& flags, const Chosen& chosen) {
   const absl::StatusOr<server::ServerConfig> config = Load(flags);
   if (!config.ok()) return Fail(chosen, config.status());
+  // The node would form a new cluster below the mount point. A service manager starts it again.
+  std::error_code error;
+  const absl::Status mounted =
+      env::CheckMounted(std::filesystem::absolute(config->data_dir, error), {});
+  if (!mounted.ok()) return Fail(chosen, mounted);
 
   // A pipe can be read only once.
-  std::error_code error;
   std::function<absl::StatusOr<server::ServerConfig>()> reread;
   if (flags.config_file.empty() || std::filesystem::is_regular_file(flags.config_file, error)) {
     reread = [&flags] { return Load(flags); };
