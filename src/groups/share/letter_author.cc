@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "base/printable.h"
 #include "base/strings.h"
 #include "cluster/plan/settings/share_settings.h"
 #include "kafka/field_codec.h"
@@ -27,10 +28,11 @@ struct LetterAuthor {
   }
 };
 
-absl::Status Denied(std::string_view action) {
+absl::Status Denied(const LetterAuthor& author, std::string_view action) {
   return absl::PermissionDeniedError(
-      base::StrCat("the user who set this topic may not ", action,
-                   "; check the topic, and set it again as a user who may"));
+      base::StrCat("the user who set this topic",
+                   author.subject.empty() ? "" : ", " + base::Printable(author.subject) + ",",
+                   " may not ", action, "; check the topic, and set it again as a user who may"));
 }
 
 }  // namespace
@@ -65,9 +67,9 @@ absl::Status CheckLetterAuthor(const cluster::GroupSettings& settings, const std
   const bool is_known = !caller.address.empty();
 
   if (is_known ? !may_read(caller, topic) : std::ranges::count(author.topics, topic) == 0)
-    return Denied("read the failed jobs");
+    return Denied(author, "read the failed jobs");
   if (is_known && !may_write(caller, std::string(TextOf(settings, cluster::kDeadLetterTopic))))
-    return Denied("write to it");
+    return Denied(author, "write to it");
   return absl::OkStatus();
 }
 

@@ -69,6 +69,11 @@ class QueueCall final : public CallEvents {
     groups::ShareResult result = std::move(result_);
     Response response;
     absl::Status written = WriteQueueResponse(names_, result, response);
+    // The next call presents new credentials, or learns why it has none.
+    if (absl::IsPermissionDenied(written) &&
+        absl::IsUnauthenticated(report_.Check(operations::kUseGroup, {.name = names_.group}))) {
+      written = absl::UnavailableError("the login has ended during the wait; try again");
+    }
     if (!written.ok()) return Fail(std::move(written));
     Message message = ToMessage(response);
     if (!result.memory.empty()) {
