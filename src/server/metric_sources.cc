@@ -35,6 +35,12 @@ void AddRestartMetric(telemetry::Samples& samples, RestartCheck& check) {
               {base::StdView(status.message())});
 }
 
+std::string_view AuthorizationOf(const ServerConfig& config) {
+  if (config.acl_rules) return "rules";
+  if (config.acl_model_file.empty()) return "none";
+  return config.acl_from_cluster ? "cluster_policy" : "policy_file";
+}
+
 // The metrics of `audit` and of TLS exist only when these are configured.
 void AddSecurityMetrics(telemetry::Samples& samples, const SecurityFiles& files,
                         const security::AuditLog* audit) {
@@ -124,6 +130,7 @@ void AddMetricSources(telemetry::Registry& registry, const MetricSources& source
                                          sources.tls_refused->value());
         sources.http2_closings->AddTo(samples);
         AddSecurityMetrics(samples, *sources.security, sources.audit);
+        samples.Add(telemetry::Metric::kAuthorization, 1.0, {AuthorizationOf(*sources.config)});
         AddRestartMetric(samples, *sources.restart_check);
         AddTransactionMetrics(samples, *sources.transactions);
         AddSchemaMetrics(samples, sources.schemas->stats());

@@ -42,6 +42,7 @@ struct MetricSources {
   const monitoring::Http2Closings* http2_closings;
   SecurityFiles* security;
   RestartCheck* restart_check;
+  const ServerConfig* config;
   const ServerLogins* logins;  // null: there are no passwords
   security::AuditLog* audit;   // null: there is none
   monitoring::Logger* logger;

@@ -282,6 +282,7 @@ MetricSources Server::Impl::Sources() {
           .http2_closings = &http2_closings_,
           .security = security_.get(),
           .restart_check = restart_check_.get(),
+          .config = &config_,
           .logins = logins_.get(),
           .audit = audit_.get(),
           .logger = &logger_,

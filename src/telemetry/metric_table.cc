@@ -36,6 +36,7 @@ constexpr Names<1> kCertificate = {"certificate"};
 constexpr Names<2> kCertificateAndAuthority = {"certificate", "authority"};
 constexpr Names<2> kCertificateAndSubject = {"certificate", "subject"};
 constexpr Names<1> kCause = {"cause"};
+constexpr Names<1> kSource = {"source"};
 constexpr Names<2> kStatusAndKind = {"status", "kind"};
 constexpr Names<2> kVersionAndCompiler = {"version", "compiler"};
 constexpr Names<2> kPartition = {"topic", "partition"};
@@ -334,6 +335,9 @@ constexpr std::array<MetricSpec, kMetricCount> kTable = {{
      "1 if the node's next start would fail with its current files", kCause},
     {Metric::kPolicyVersion, "cairn_policy_version", kGauge, "policy",
      "Number of policies loaded since startup; 0 if there is no policy"},
+    {Metric::kAuthorization, "cairn_authorization_info", kGauge, "",
+     "1, with what decides about access at this node: rules, cluster_policy, policy_file or none",
+     kSource},
     {Metric::kLogins, "cairn_logins_total", kCounter, "login",
      "Password and token logins, by protocol and result: ok, wrong, or refused (rate-limited). "
      "Logins with "

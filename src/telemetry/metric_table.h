@@ -122,6 +122,7 @@ enum class Metric : uint8_t {
   kRevocationExpiry,
   kRestartBlocked,
   kPolicyVersion,
+  kAuthorization,
   kLogins,
   kQuotaThrottled,
   kQuotaRejections,

@@ -82,6 +82,26 @@ class ExpiryTest(InitClusterTest):
         (warning,) = wait_until(self.warnings, "the CA is reported")
         self.assertIn('the certificate "prod CA" expires at', warning)
 
+    def test_a_group_member_repeats_nothing_when_its_replaced_certificate_expires(self):
+        prod, (node,) = self.start_cluster("prod", 1)
+        certs = prod / "certs"
+        self.cairn("certs", "issue", "shop", "--dir", certs)
+        self.cairn("acl", "allow", "shop", "read", "--topics", "default", "--groups", "billing")
+        self.sign_again(certs, "shop", "-1 hour", "12 seconds")
+        words = ("consume", "default", "-f", "--group", "billing", *self.as_certificate(certs, "shop"))
+        consumer, sent = self.lab.start("consumer", [self.lab.cairn, *map(str, words)]), []
+
+        def pass_record():
+            sent.append(f"record-{len(sent)}.")
+            self.cairn("produce", "default", "-f", self.lab.write("record", sent[-1]))
+            consumer.await_output(sent[-1])
+
+        pass_record()
+        self.sign_again(certs, "shop", "-1 hour", "1 day")
+        wait_until(lambda: pass_record() or "has expired" in node.output(), "the node closes the old connection")
+        pass_record()
+        self.assertEqual([line for line in consumer.output().split() if line.startswith("record-")], sent)
+
     def test_an_expired_certificate_is_called_expired_and_can_be_renewed(self):
         prod = self.init("prod", 1)
         certs = prod / "certs"
@@ -129,6 +149,24 @@ class WithdrawalTest(InitClusterTest):
         self.assertIn("may still read", self.cairn("acl", "remove", "allow", "ci", "read", "--topics", "builds"))
         self.assertIn("CN=ci,O=Example", self.cairn("acl", "check", "ci", "builds", "read", status=3))
         self.assertNotIn("warning", self.cairn("acl", "check", "cd", "builds", "read", status=3))
+
+    def test_the_withdrawal_of_a_prefix_names_a_narrower_rule(self):
+        self.start_cluster("prod", 1)
+        self.cairn("acl", "allow", "ci", "read", "--topics", "shop-*,shop-secret")
+        said = self.cairn("acl", "remove", "allow", "ci", "read", "--topics", "shop-*")
+        self.assertIn("may still read shop-secret", said)
+        for name in ("shop-*", "shop-orders,shop-secret", "topic:shop-secret"):
+            self.assertIn("name one topic", self.cairn("acl", "check", "ci", name, "read", status=2))
+
+    def test_a_node_without_the_rules_is_named(self):
+        prod, nodes = self.start_cluster("prod", 3)
+        config = prod / "node-3/cairn.yaml"
+        lines = config.read_text().splitlines(keepends=True)
+        nodes[2].stop(signal.SIGTERM)
+        config.write_text("".join(line for line in lines if not line.startswith(("acl_rules", "super_users"))))
+        self.start(prod, 3)
+        self.await_saying("node-3 by none", *WAIT)
+        self.assertIn("node-3 by none", self.cairn("acl", "deny", "shop", "all", "--topics", "*"))
 
     def test_a_withdrawal_names_a_node_that_misses_it(self):
         _, nodes = self.start_cluster("prod", 3)

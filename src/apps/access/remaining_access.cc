@@ -6,6 +6,7 @@
 #include <span>
 
 #include "apps/access/acl_rules.h"
+#include "apps/admin/file_findings.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "security/acl/acl_enforcer.h"
@@ -48,6 +49,26 @@ std::string FindOtherPermission(const AclsInfo& acls, const security::AclEnforce
   return "";
 }
 
+// Adds to `withdrawn` a copy for each name of a stored rule that one of its patterns covers.
+std::vector<AclRule> WithNarrowerNames(const std::vector<AclRule>& withdrawn,
+                                       const std::vector<AclRule>& stored) {
+  std::vector<AclRule> all = withdrawn;
+  for (const AclRule& rule : withdrawn) {
+    std::set<std::pair<std::string, bool>> names;
+    for (const AclRule& other : stored) {
+      const bool is_narrower =
+          other.resource == rule.resource && other.name != rule.name && rule.Covers(other.name);
+      if (is_narrower && !other.deny) names.emplace(other.name, other.prefixed);
+    }
+    for (const auto& [name, prefixed] : names) {
+      AclRule& narrower = all.emplace_back(rule);
+      narrower.name = name;
+      narrower.prefixed = prefixed;
+    }
+  }
+  return all;
+}
+
 absl::StatusOr<std::string> FindRemainingAccess(Admin& admin,
                                                 const std::vector<AclRule>& withdrawn) {
   CAIRN_ASSIGN_OR_RETURN(const AclsInfo acls, admin.ListAcls());
@@ -62,8 +83,9 @@ absl::StatusOr<std::string> FindRemainingAccess(Admin& admin,
   security::AclEnforcer enforcer;
   enforcer.Set(table);
 
-  std::vector<AclRule> questions = withdrawn;
-  for (const AclRule& rule : withdrawn) {
+  const std::vector<AclRule> covered = WithNarrowerNames(withdrawn, stored);
+  std::vector<AclRule> questions = covered;
+  for (const AclRule& rule : covered) {
     for (const std::string& name :
          FindFullNames(acls, security::Principal::Literal(rule.principal)))
       questions.emplace_back(rule).principal = name;
@@ -90,30 +112,39 @@ void WarnOfUnchecked(const absl::Status& why) {
 
 }  // namespace
 
-void WarnOfUnreachedNodes(Admin& admin) {
+void WarnOfOtherNodes(Admin& admin) {
   const absl::StatusOr<ClusterInfo> cluster = admin.DescribeCluster();
   // The change may have ended the caller's own permissions.
   if (absl::IsPermissionDenied(cluster.status()) || absl::IsUnauthenticated(cluster.status()))
     return;
   if (!cluster.ok()) return WarnOfUnchecked(cluster.status());
 
+  AuthorizationCheck authorization;
   for (const NodeInfo& node : cluster->nodes) {
-    if (node.reachable) continue;
+    if (node.reachable) {
+      const absl::StatusOr<FileFindings> findings = ReadFileFindings(admin, node.id);
+      if (findings.ok()) authorization.Add(node, *findings);
+      if (!findings.ok() && !absl::IsPermissionDenied(findings.status()))
+        WarnOfUnchecked(findings.status());
+      continue;
+    }
     std::cerr << "warning: " << base::Printable(node.name)
               << " does not answer the controller; if it is running, it applies the former users "
                  "and rules until it does, so repair the link or stop the node\n";
   }
+  if (const std::string line = authorization.Warning(); !line.empty())
+    std::cerr << "warning: " << line << '\n';
 }
 
 void WarnOfRemainingAccess(Admin& admin, const std::vector<AclRule>& withdrawn) {
-  WarnOfUnreachedNodes(admin);
+  WarnOfOtherNodes(admin);
   const absl::StatusOr<std::string> remaining = FindRemainingAccess(admin, withdrawn);
   if (!remaining.ok()) return WarnOfUnchecked(remaining.status());
   if (!remaining->empty()) std::cerr << "warning: " << *remaining << '\n';
 }
 
 void WarnOfRemainingRules(Admin& admin, const std::string& user) {
-  WarnOfUnreachedNodes(admin);
+  WarnOfOtherNodes(admin);
   const absl::StatusOr<AclsInfo> acls = admin.ListAcls();
   if (absl::IsUnimplemented(acls.status())) return;  // that release has no rules
   if (!acls.ok()) return WarnOfUnchecked(acls.status());

@@ -10,8 +10,9 @@
 
 namespace cairn::apps {
 
-// Warns of each node that may not have the change. The other functions include this.
-void WarnOfUnreachedNodes(Admin& admin);
+// Warns of each node that may not have the change, or not decide by it. The other functions include
+// this.
+void WarnOfOtherNodes(Admin& admin);
 
 // Warns if the cluster still allows what one of `withdrawn` names, by another rule or as a super
 // user. `withdrawn` are removed allow rules, or added deny rules.

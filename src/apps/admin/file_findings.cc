@@ -14,6 +14,7 @@ namespace cairn::apps {
 namespace {
 
 constexpr char kRestartBlockedMetric[] = "cairn_restart_blocked";
+constexpr char kAuthorizationMetric[] = "cairn_authorization_info";
 constexpr char kExpiryWarningMetric[] = "cairn_tls_expiry_warning_timestamp_seconds";
 
 void AddExpiry(const telemetry::ParsedSample& sample, FileFindings& findings) {
@@ -30,7 +31,8 @@ void AddExpiry(const telemetry::ParsedSample& sample, FileFindings& findings) {
 }  // namespace
 
 absl::StatusOr<FileFindings> ReadFileFindings(Admin& admin, int32_t node) {
-  const auto text = admin.GetMetrics(node, {kRestartBlockedMetric, kExpiryWarningMetric});
+  const auto text =
+      admin.GetMetrics(node, {kRestartBlockedMetric, kExpiryWarningMetric, kAuthorizationMetric});
   if (absl::IsUnimplemented(text.status())) return FileFindings();
   CAIRN_RETURN_IF_ERROR(text.status());
   CAIRN_ASSIGN_OR_RETURN(const auto metrics, telemetry::ParsedMetrics::Parse(*text));
@@ -44,7 +46,21 @@ absl::StatusOr<FileFindings> ReadFileFindings(Admin& admin, int32_t node) {
   for (const telemetry::ParsedSample& sample : metrics.of(kExpiryWarningMetric)) {
     if (sample.value != 0) AddExpiry(sample, findings);
   }
+  for (const telemetry::ParsedSample& sample : metrics.of(kAuthorizationMetric))
+    findings.authorization = sample.label("source");
   return findings;
+}
+
+void AuthorizationCheck::Add(const NodeInfo& node, const FileFindings& findings) {
+  if (!findings.authorization.empty()) node_by_source_.emplace(findings.authorization, node.name);
+}
+
+std::string AuthorizationCheck::Warning() const {
+  if (node_by_source_.size() < 2) return "";
+  std::string line = "the nodes decide about access differently:";
+  for (const auto& [source, node] : node_by_source_)
+    line += base::StrCat(" ", Printable(node), " by ", Printable(source), ";");
+  return line + " give all of them the same acl_ settings";
 }
 
 }  // namespace cairn::apps

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,18 @@ struct FileFindings {
   std::vector<std::string> restart_errors;
   std::vector<std::string> expired;
   std::vector<std::string> expiring;
+  std::string authorization;  // the source of cairn_authorization_info; empty before 0.8
+};
+
+// Compares how the nodes decide about access.
+class AuthorizationCheck {
+ public:
+  void Add(const NodeInfo& node, const FileFindings& findings);
+  // Empty unless they differ.
+  std::string Warning() const;
+
+ private:
+  std::map<std::string, std::string> node_by_source_;
 };
 
 // Errors: those of Admin::GetMetrics.

@@ -78,11 +78,24 @@ absl::StatusOr<PolicyTexts> FindTexts(Admin& admin) {
         "the cluster has no policy; set one with `cairn acl set`, or specify files with --model "
         "and --policy");
   }
+  if (!info.in_use) std::cerr << "warning: " << kNotInUse << '\n';
   return PolicyTexts{.model = std::move(info.model),
                      .model_name = "model",
                      .policy = std::move(info.policy),
                      .policy_name = "policy",
                      .followed = true};
+}
+
+// "Denied" for a pattern, a list or a mistyped object would pass for a withdrawal.
+absl::Status CheckIsOneResource(const std::string& object) {
+  const security::Resource resource = security::ParsePolicyObject(object);
+  const bool is_topic = resource.kind == security::AclResource::kTopic;
+  const bool is_pattern = object != "*" && object.ends_with('*');
+  const bool has_separator = is_topic && object.find_first_of(",: ") != std::string::npos;
+  if (!is_pattern && !has_separator) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "name one topic, group:NAME, transaction:NAME, or * for the cluster; for a prefix, see the "
+      "rules in `cairn acl list --user NAME`");
 }
 
 // By the named files, or else by the cluster's ACL rules or policy.
@@ -97,7 +110,9 @@ absl::StatusOr<PolicyAnswer> Decide(const AclFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
   Admin admin(std::move(client));
   CAIRN_ASSIGN_OR_RETURN(const AclsInfo acls, FindAcls(admin));
+  WarnOfOtherNodes(admin);
   if (acls.in_use) {
+    CAIRN_RETURN_IF_ERROR(CheckIsOneResource(flags.object));
     std::vector<security::Principal> others;
     others.reserve(flags.principals.size());
     for (const std::string& typed : flags.principals)
@@ -179,7 +194,7 @@ absl::Status Set(Admin& admin, const AclFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const PolicyTexts texts, ReadTexts(flags));
   CAIRN_ASSIGN_OR_RETURN(const AccessPolicyInfo info,
                          admin.SetAccessPolicy(texts.model, texts.policy, flags.expected_version));
-  if (info.version > 1) WarnOfUnreachedNodes(admin);
+  WarnOfOtherNodes(admin);
   if (flags.client.output == OutputFormat::kJson) {
     Print({{"version", info.version}, {"in_use", info.in_use}});
     return absl::OkStatus();

@@ -36,7 +36,8 @@ struct HealthVerdict {
   std::vector<std::string> warnings = {};
 };
 
-void AddFileFindings(Admin& admin, const NodeInfo& node, HealthVerdict& health) {
+void AddFileFindings(Admin& admin, const NodeInfo& node, AuthorizationCheck& authorization,
+                     HealthVerdict& health) {
   const std::string about = base::StrCat("node ", node.id, " (", node.name, "): ");
   const absl::StatusOr<FileFindings> findings = ReadFileFindings(admin, node.id);
   if (!findings.ok()) {
@@ -45,6 +46,7 @@ void AddFileFindings(Admin& admin, const NodeInfo& node, HealthVerdict& health) 
     return;
   }
 
+  authorization.Add(node, *findings);
   for (const std::string& error : findings->restart_errors) {
     // The controller hears of it within two seconds.
     const auto has_error = [&error](const std::string& line) { return line.ends_with(error); };
@@ -90,9 +92,13 @@ absl::StatusOr<HealthVerdict> ReadHealth(Admin& admin, const HealthFlags& flags,
 
   // Each question costs its node a scrape, which is wasted on a verdict that is not printed.
   if (!is_last && !health.problems.empty()) return health;
+  AuthorizationCheck authorization;
   for (const NodeInfo& node : cluster.nodes) {
-    if (node.reachable) AddFileFindings(admin, node, health);
+    if (node.reachable) AddFileFindings(admin, node, authorization, health);
   }
+  // It is no problem, because a rolling restart must be able to change that setting.
+  if (std::string line = authorization.Warning(); !line.empty())
+    health.warnings.push_back(std::move(line));
   return health;
 }
 

@@ -249,7 +249,7 @@ absl::Status ApplyStateFile(const StateFlags& flags) {
     results = ApplyPlan(client, plan);
     if (std::ranges::any_of(plan.changes, MayWithdrawAccess)) {
       Admin admin(client);
-      WarnOfUnreachedNodes(admin);
+      WarnOfOtherNodes(admin);
     }
   }
 

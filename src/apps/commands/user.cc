@@ -85,7 +85,7 @@ absl::Status SetPassword(Admin& admin, const UserFlags& flags) {
   }
   CAIRN_ASSIGN_OR_RETURN(const auto current, WithCurrentSalts(admin, flags.name, password));
   CAIRN_RETURN_IF_ERROR(admin.SetUser(flags.name, records, current));
-  if (!current.empty()) WarnOfUnreachedNodes(admin);
+  if (!current.empty()) WarnOfOtherNodes(admin);
   return absl::OkStatus();
 }
 
