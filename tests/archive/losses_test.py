@@ -146,7 +146,8 @@ class LossesTest(unittest.TestCase):
     def test_a_search_by_time_does_not_pass_over_a_lost_object(self):
         self.cluster.run("topic", "create", "events", "--segment-ms", "1s", "--local-retention-ms", "1s")
         for second in (1, 2, 3):
-            self.cluster.run("produce", "events", "--jsonl", stdin=f'{{"value": "at-{second}", "timestamp_ms": {second}000}}')
+            line = f'{{"value": "at-{second}", "timestamp_ms": {second}000}}'
+            self.cluster.run("produce", "events", "--jsonl", stdin=line)
             self.cluster.run_until_ok("archive", "flush", "events")
         self.cluster.run_until_ok("archive", "status", "events", saying="on disks from 3")
         (middle,) = self.store.glob(f"*/topics/events~*/0/{1:020}")

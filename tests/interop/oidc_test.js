@@ -234,6 +234,19 @@ test("the cairn command continues a stream with a new token", async () => {
   reader.child.kill();
 });
 
+test("a waiting worker whose token expires is not told that it has lost its permission", async () => {
+  await cairn("admin", "topic", "create", "jobs");
+  await cairn("admin", "acl", "allow", "sso-shop", "read", "--topics", "jobs", "--groups", "workers");
+  const receive = (token, waitMs) =>
+    call(token, "cairn.v1.Queues/Receive", { group: "workers", topics: ["jobs"], worker: "one", waitMs });
+  await until("the queue exists", async () => (await receive(await provider.token("shop"), 0)).ok);
+  const short = await expiringIn(4);
+  const waiting = receive(short, 20_000);
+  await until("the token has expired", async () => (await listTopics(short)).status === 401);
+  await call(await provider.token("admin"), "log.v1.Log/Produce", { topic: "jobs", record: { value: btoa("job") } });
+  assert.match(await (await waiting).text(), /the login has ended during the wait/);
+});
+
 test("the console logs in at the provider, and shows rules and quotas", async () => {
   await cairn("admin", "quota", "set", "--topics", "orders*", "--partitions", "1");
   provider.configure(`http://${node.rpc}/`);
