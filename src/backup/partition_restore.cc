@@ -78,12 +78,9 @@ class PartitionWriting {
     ObjectSequence contents(store_, std::span(chain_.objects).subspan(first),
                             ObjectSequence::Extent::kWhole);
     for (size_t i = first; i < chain_.objects.size() && status.ok(); ++i) {
-      // The object behind a base may begin within it.
-      const uint64_t from = i == 0 ? 0 : chain_.object_ends[i - 1];
       const absl::StatusOr<std::string> content = contents.NextBytes();
-      status = absl::IsNotFound(content.status())
-                   ? SkipExpired(i, *writer)
-                   : WriteObject(chain_.objects[i].name, content, from, *writer);
+      status = absl::IsNotFound(content.status()) ? SkipExpired(i, *writer)
+                                                  : WriteObject(i, content, *writer);
     }
     if (status.ok()) status = writer->Flush();
     const uint64_t acknowledged = writer->acknowledged_end();
@@ -133,16 +130,16 @@ class PartitionWriting {
     return absl::OkStatus();
   }
 
-  absl::Status WriteObject(const std::string& name, const absl::StatusOr<std::string>& content,
-                           uint64_t from, PartitionClient::Writer& writer) {
+  absl::Status WriteObject(size_t index, const absl::StatusOr<std::string>& content,
+                           PartitionClient::Writer& writer) {
+    const std::string& name = chain_.objects[index].name;
     store_failed_ = !content.ok();
     CAIRN_RETURN_IF_ERROR(content.status());
     absl::Status status;
     const auto tail =
         archive::CheckObject(*content, [&](const log::EntryHeader& header, std::string_view body) {
           if (!status.ok() || header.kind != log::EntryKind::kBatch) return;
-          if (header.base_offset.value() >= chain_.end_offset) return;
-          if (header.end_offset().value() > std::max(position_, from))
+          if (chain_.Includes(index, header) && header.end_offset().value() > position_)
             status = WriteBatch(header, body, writer);
         });
     CAIRN_RETURN_IF_ERROR(status);

@@ -12,6 +12,7 @@
 #include "base/uuid.h"
 #include "broker/chain_cut.h"
 #include "env/object_store.h"
+#include "log/entry.h"
 
 namespace cairn::backup {
 
@@ -33,6 +34,13 @@ struct ChainPlan {
   std::optional<broker::LostRange> lost = {};  // at the chain's start
   std::optional<int64_t> newest_ms = {};       // the greatest timestamp of the chain up to its end
   std::vector<archive::ListedChain::Part> parts = {};  // whose markers say what has expired since
+
+  // Whether an entry of the object with that index belongs to the plan. The object after a base may
+  // begin within it, and a restore to a point in time may have cut an object anywhere in the chain.
+  bool Includes(size_t index, const log::EntryHeader& entry) const {
+    const uint64_t from = index == 0 ? 0 : object_ends[index - 1];
+    return entry.end_offset().value() > from && entry.base_offset.value() < object_ends[index];
+  }
 };
 
 // A compacted partition begins with its newest base. Records that a client has deleted are left

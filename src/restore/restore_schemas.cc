@@ -177,12 +177,10 @@ class SchemaRestore {
     for (size_t i = 0; i < chain.objects.size(); ++i) {
       CAIRN_ASSIGN_OR_RETURN(const std::string content,
                              env::GetObject(store_, chain.objects[i].name));
-      // The object after a base may begin within it.
-      const uint64_t from = i == 0 ? 0 : chain.object_ends[i - 1];
       absl::Status status;
       const auto tail =
           archive::CheckObject(content, [&](const log::EntryHeader& header, std::string_view body) {
-            if (header.end_offset().value() > from)
+            if (chain.Includes(i, header))
               status.Update(ApplyArchivedBatch(header, body, registry));
           });
       status.Update(tail.status());
