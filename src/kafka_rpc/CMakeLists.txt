@@ -5,7 +5,7 @@ cairn_layer(kafka_rpc
           gateway/pass_on.cc gateway/passed_calls.cc
           groups/consumer_group_calls.cc groups/group_calls.cc groups/group_lists.cc groups/offset_calls.cc groups/topic_pattern.cc
           records/batch_order.cc records/delete_records.cc records/end_marker.cc records/fetch.cc records/fetch_ends.cc records/fetch_preload.cc
-          records/fetch_reader.cc records/fetch_session.cc records/leader_endpoints.cc records/list_offsets.cc records/log_starts.cc
+          records/fetch_reader.cc records/fetch_session.cc records/largest_time.cc records/leader_endpoints.cc records/list_offsets.cc records/log_starts.cc
           records/produce.cc records/producer_ids.cc records/rack_reads.cc records/target.cc
           shares/share_fetch.cc shares/share_members.cc shares/share_offsets.cc shares/share_session.cc
           tenants/acls.cc tenants/client_quotas.cc tenants/users.cc

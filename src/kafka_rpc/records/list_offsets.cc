@@ -1,7 +1,6 @@
 // ListOffsets and OffsetForLeaderEpoch find offsets by time and by epoch. Both may read the disk,
 // so workers answer them.
 #include <algorithm>
-#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,6 +12,7 @@
 #include "cluster/archive/archive_reads.h"
 #include "env/scope.h"
 #include "kafka_rpc/handlers.h"
+#include "kafka_rpc/records/largest_time.h"
 #include "kafka_rpc/records/log_starts.h"
 #include "kafka_rpc/records/target.h"
 #include "log/records.h"
@@ -33,9 +33,6 @@ constexpr int64_t kLargestTime = -3;
 constexpr int64_t kEarliestLocal = -4;  // It asks for the first record on the local disk.
 constexpr int64_t kLatestArchived = -5;
 constexpr int64_t kEarliestUnarchived = -6;
-
-// The longest step of the search for the largest time, about 35 years.
-constexpr int64_t kMaxTimeStep = int64_t{1} << 40;
 
 // Puts the first record of a read into `out`. Sets nothing when there is no record.
 absl::Status DescribeFirstRecord(const broker::FetchResult& fetched,
@@ -64,33 +61,6 @@ absl::Status DescribeFirstRecord(const broker::FetchResult& fetched,
 std::shared_ptr<const log::Log> LogOf(cluster::Node& node, GroupId group) {
   const auto hosted = node.host().Find(group);
   return hosted == nullptr || hosted->replica == nullptr ? nullptr : hosted->log();
-}
-
-// The largest time of all records; nullopt when there is none.
-//
-// The log knows the largest time of its segments, so two searches are usually enough. If that
-// record is not committed yet, or the archive has a later one, the time is slightly off, and
-// doubling steps find the right one.
-absl::StatusOr<std::optional<int64_t>> FindLargestTime(broker::Partition& partition,
-                                                       int64_t largest_on_disk_ms) {
-  int64_t reached = -1;  // A record at or after this time exists.
-                         // No record at or after this time exists.
-  int64_t beyond = std::numeric_limits<int64_t>::max() - 1;
-  int64_t next = std::clamp<int64_t>(largest_on_disk_ms, 0, beyond - 1);
-
-  for (int64_t step = 1; beyond - reached > 1; step = std::min(step * 2, kMaxTimeStep)) {
-    CAIRN_ASSIGN_OR_RETURN(const Offset found, partition.Find(broker::LogPlace::Time(next)));
-    const bool is_reached = found < partition.high_watermark();
-    if (is_reached) {
-      reached = next;
-    } else {
-      beyond = next;
-    }
-
-    const int64_t middle = reached + (beyond - reached) / 2;
-    next = is_reached ? std::min(reached + step, middle) : std::max(beyond - step, middle);
-  }
-  return reached < 0 ? std::nullopt : std::optional(reached);
 }
 
 Offset DiskStart(cluster::Node& node, const Target& target) {
@@ -142,19 +112,15 @@ ListOffsetsResponse::Partition FindOffset(cluster::Node& node,
       out.offset = static_cast<int64_t>(start->value());
     } else {
       place = broker::LogPlace::Start();
-      out.error = Code(version >= 5 ? ErrorCode::kOffsetNotAvailable : ErrorCode::kNotLeader);
+      // librdkafka asks for both ends at once. After an error that it does not retry, such as
+      // OFFSET_NOT_AVAILABLE, it can take the other response for both, and report an empty log.
+      out.error = Code(ErrorCode::kLeaderNotAvailable);
     }
   } else if (asked.timestamp == kEarliestLocal) {
     out.offset = static_cast<int64_t>(DiskStart(node, target).value());
   } else if (asked.timestamp == kLatestArchived || asked.timestamp == kEarliestUnarchived) {
     out.offset = ArchiveEdge(node, target, asked.timestamp);
-  } else if (asked.timestamp == kLargestTime) {
-    const auto log = LogOf(node, target.group);
-    const auto largest =
-        FindLargestTime(*target.partition, log == nullptr ? 0 : log->newest_timestamp_ms());
-    out.error = Code(CodeOfRead(largest.status()));
-    if (largest.ok() && *largest) place = broker::LogPlace::Time(**largest);
-  } else if (asked.timestamp < 0) {
+  } else if (asked.timestamp < 0 && asked.timestamp != kLargestTime) {
     out.error = Code(ErrorCode::kInvalidRequest);
   } else {
     place = broker::LogPlace::Time(asked.timestamp);
@@ -266,8 +232,8 @@ class OffsetListing : public std::enable_shared_from_this<OffsetListing> {
 
       if (place) {
         auto& rows = place->kind == broker::LogPlace::Kind::kStart ? starts_ : timed_;
-        rows.push_back(
-            {target.partition, *place, topics.size() - 1, topics.back().partitions.size()});
+        rows.push_back({target.partition, target.group, *place, topics.size() - 1,
+                        topics.back().partitions.size()});
       }
       return out;
     });
@@ -279,7 +245,8 @@ class OffsetListing : public std::enable_shared_from_this<OffsetListing> {
  private:
   struct PendingRow {
     std::shared_ptr<broker::Partition> partition;
-    broker::LogPlace wanted;
+    GroupId group;
+    broker::LogPlace wanted;  // its time may be kLargestTime
     // These are indexes into the response.
     size_t topic;
     size_t place;
@@ -332,8 +299,26 @@ class OffsetListing : public std::enable_shared_from_this<OffsetListing> {
     if (next_ == timed_.size()) return listing_.call->Answer(listing_.response);
 
     const PendingRow& pending = timed_[next_];
+    if (pending.wanted.timestamp_ms != kLargestTime) return ReadAt(pending.wanted);
+    FindLargestTime(
+        listing_.services, pending.partition, pending.group,
+        env::On(listing_.call->loop(),
+                [self = shared_from_this()](const absl::StatusOr<std::optional<int64_t>>& largest) {
+                  self->OnLargestTime(largest);
+                }));
+  }
+
+  void OnLargestTime(const absl::StatusOr<std::optional<int64_t>>& largest) {
+    if (next_ == timed_.size()) return;  // The request has expired.
+    if (largest.ok() && *largest) return ReadAt(broker::LogPlace::Time(**largest));
+    RowOf(timed_[next_++]).error = Code(CodeOfRead(largest.status()));
+    ReadNext();
+  }
+
+  void ReadAt(broker::LogPlace place) {
+    const PendingRow& pending = timed_[next_];
     pending.partition->Read(
-        pending.wanted, 1, {}, listing_.services.workers,
+        place, 1, {}, listing_.services.workers,
         [self = shared_from_this(),
          out = RowOf(pending)](const absl::StatusOr<broker::FetchResult>& fetched) mutable {
           out.error = Code(
