@@ -147,6 +147,11 @@ void Archiver::TakeEnd(std::optional<Offset> marked, const std::optional<LastObj
   const absl::Status reaches = CheckReaches(end);
   is_short_ = absl::IsDataLoss(reaches);
   if (!reaches.ok()) return Fail(reaches);
+  // Once the log begins after the chain, they cannot be compared. A skip would expire the chain.
+  if (conflict_ && foreign_end_ && end >= foreign_end_->first && committed_.log != nullptr &&
+      committed_.log->first().offset >= end) {
+    return Fail(foreign_end_->second);
+  }
   // The next records would count as deleted.
   if (committed_.log != nullptr && marked > std::max(end, committed_.log->start_offset())) {
     return Fail(base::MakeError(
@@ -194,6 +199,7 @@ void Archiver::CheckLongChain(Last last, int64_t written_ms) {
 
     const Offset log_end = self->committed_.log->next().offset;
     if (log_end >= last.end.offset) return self->ContinueAfter(std::move(last), written_ms);
+    self->last_ = last;
     self->Fail(base::MakeError(
         absl::StatusCode::kFailedPrecondition,
         base::StrCat("the archive ends at offset ", last.end.offset.value(), ", but the log at ",
@@ -399,8 +405,12 @@ void Archiver::Pause() { next_try_ms_ = NowMs() + backoff_ms_.Next(); }
 
 void Archiver::Fail(const absl::Status& why) {
   const auto info = base::GetErrorInfo(why);
-  conflict_ = info && info->reason == kConflictReason;
-  if (conflict_) backoff_ms_.Saturate();
+  // Another error does not end a conflict.
+  if (info && info->reason == kConflictReason) {
+    conflict_ = true;
+    if (last_) foreign_end_.emplace(last_->end.offset, why);
+    backoff_ms_.Saturate();
+  }
   trouble_ = why;
   last_.reset();
   Pause();

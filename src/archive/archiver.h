@@ -177,6 +177,8 @@ class Archiver : public std::enable_shared_from_this<Archiver> {
   uint64_t objects_ = 0;
   uint64_t bytes_ = 0;
   bool conflict_ = false;
+  // The chain's end when its records last differed from the log's, and that error.
+  std::optional<std::pair<Offset, absl::Status>> foreign_end_;
   bool is_short_ = false;
   absl::Status trouble_;
   std::atomic<bool> stopped_{false};  // the reader checks it, too

@@ -84,6 +84,11 @@ void ChainReader::BlockLoader::List(Offset from) {
                 });
 }
 
+bool ChainReader::BlockLoader::WasArchived(Offset offset) const {
+  const auto trimmed = reader_.dependencies_.trimmed();
+  return trimmed.ok() && offset < trimmed->archived_end;
+}
+
 void ChainReader::BlockLoader::ReportGap(const ListedChain& chain,
                                          const ListedChain::Object& object, Offset from) {
   const Offset end = opened_.at(object.first)->limit;
@@ -94,13 +99,12 @@ void ChainReader::BlockLoader::ReportGap(const ListedChain& chain,
   }
   // The next attempt lists again. This destroys `chain` and `object`.
   std::erase_if(pages_, [from](const Page& page) { return page.listed_for == from; });
-  const auto trimmed = reader_.dependencies_.trimmed();
-  const bool is_lost = trimmed.ok() && from < trimmed->archived_end;
   reader_.Fail(from, from + 1,
-               is_lost ? absl::DataLossError(base::StrCat(ObjectName(reader_.folder_, end),
-                                                          " is missing from the archive"))
-                       : absl::UnavailableError(
-                             base::StrCat("the archive currently ends at offset ", end.value())));
+               WasArchived(from)
+                   ? absl::DataLossError(base::StrCat(ObjectName(reader_.folder_, end),
+                                                      " is missing from the archive"))
+                   : absl::UnavailableError(
+                         base::StrCat("the archive currently ends at offset ", end.value())));
 }
 
 void ChainReader::BlockLoader::ReportAbsent(const ListedChain& chain, Offset from,
@@ -114,6 +118,12 @@ void ChainReader::BlockLoader::ReportAbsent(const ListedChain& chain, Offset fro
     const bool has_expired = from < start->offset;
     const bool has_no_chain = is_empty && !start->is_marked;
     if (has_expired || has_no_chain || start->lost_until) self->Invalidate();
+    if (has_no_chain && self->WasArchived(from)) {
+      return self->reader_.Fail(
+          from, from + 1,
+          absl::DataLossError(base::StrCat("the objects of ", self->reader_.folder_,
+                                           " are missing from the archive")));
+    }
     if (!has_expired && !has_no_chain)
       return self->reader_.Fail(from, from + 1, absl::DataLossError(loss));
 

@@ -50,6 +50,7 @@ class ChainReader::BlockLoader {
 
   const Page* CachedPage(Offset offset) const;
   void List(Offset from);
+  bool WasArchived(Offset offset) const;
   // `object` is the last one before `from`, but does not contain it.
   void ReportGap(const ListedChain& chain, const ListedChain::Object& object, Offset from);
   // Reads the start markers, to tell whether retention has deleted the absent offset `from`. If

@@ -86,7 +86,10 @@ absl::StatusOr<std::optional<Offset>> ChainReader::Start(Offset disk_start) {
   {
     const base::MutexLock lock(mutex_);
     if (stopped_) return Stopped();
-    if (const auto known = KnownStart(disk_start)) return known;
+    if (const auto known = KnownStart(disk_start)) {
+      reported_start_ = *known;
+      return known;
+    }
     if (const Answer* const failed = FindAnswer({Kind::kStart, 0})) return failed->answer.status();
   }
   Prefetch({Kind::kStart, ArgumentOf(disk_start)});
@@ -376,11 +379,7 @@ void ChainReader::CheckShortRange(Range range, bool has_objects, Term term) {
   const auto trimmed = dependencies_.trimmed();
   if (!trimmed.ok()) return FailRange(trimmed.status());
   if (range.end < trimmed->NeededEnd(range.asked_for)) {
-    if (!has_objects) {
-      return FailRange(absl::DataLossError(
-          base::StrCat("the objects of ", folder_, " are missing from the archive")));
-    }
-    // The older records remain readable, and reads of the missing ones fail.
+    // Reads of the missing records fail, but older ones remain readable, and all can be deleted.
     range.end = range.asked_for;
     return SetRange(std::move(range), term);
   }
@@ -466,20 +465,22 @@ void ChainReader::CancelPrefetch(Offset from) {
 void ChainReader::RequestTime(int64_t timestamp_ms) {
   // One search at a time, because clients choose the times, and each search takes several requests.
   if (std::exchange(is_searching_time_, true)) return;
-  Offset start = ListedChain::kNoEnd;
+  Offset start;
   Offset end_hint;
   const Offset deleted_before = dependencies_.trimmed().value_or(TrimmedRange()).deleted_before;
   {
     const base::MutexLock lock(mutex_);
-    if (range_) start = std::max({range_->start, marked_start_, deleted_before});
+    start = std::max({reported_start_, marked_start_, deleted_before});
     if (range_) end_hint = range_->end;
   }
   SearchTime(*dependencies_.store, folder_, shared_from_this(), start, end_hint, timestamp_ms,
              [self = shared_from_this(), timestamp_ms](const absl::StatusOr<Offset>& found) {
                self->is_searching_time_ = false;
+               // A caller that polls must also get to see a loss.
+               const bool is_final = found.ok() || absl::IsDataLoss(found.status());
                self->CacheAnswer({Kind::kTime, timestamp_ms},
                                  found.ok() ? found : Unreachable(found.status()),
-                                 found.ok() ? kTimeMs : kFailureMs);
+                                 is_final ? kTimeMs : kFailureMs);
                self->Work();
              });
 }

@@ -168,6 +168,8 @@ class ChainReader : public std::enable_shared_from_this<ChainReader> {
   std::map<Query, Answer> answers_ CAIRN_GUARDED_BY(mutex_);
   std::optional<Range> range_ CAIRN_GUARDED_BY(mutex_);
   Offset marked_start_ CAIRN_GUARDED_BY(mutex_);  // the highest start that a marker has proven
+  // The last result of Start. A search by time needs it while the range is being listed again.
+  Offset reported_start_ CAIRN_GUARDED_BY(mutex_) = ListedChain::kNoEnd;
   Term led_term_ CAIRN_GUARDED_BY(mutex_);
 };
 

@@ -116,8 +116,12 @@ void GroupClient::FindOffsets(const std::vector<FindOffsetsCall::Place>& places,
         found = answer->found[i];
         found.gaps = view->metadata.GapsOf(place.topic, place.partition);
         if (found.error == ErrorCode::kNone) continue;
+        const char* const cause =
+            found.error == ErrorCode::kStorageError
+                ? ": records are corrupt or missing from the archive; see `cairn cluster why`"
+                : " yet, as after an election or while the archive is unreachable; try again";
         all = TryAgain(base::StrCat("the leader of ", place.topic, "/", place.partition,
-                                    " cannot report its end offset yet; try again"));
+                                    " cannot report its offsets", cause));
       }
     };
     coordinators_.CallNode<GroupMethod<FindOffsetsCall>>(leader, std::move(part.call),

@@ -22,7 +22,8 @@ class LossesTest(unittest.TestCase):
         self.cluster = Cairn(lab, "a", 1, flags)
 
     def write(self, topic, text):
-        self.cluster.run("produce", topic, stdin=text)
+        # An idempotent producer would commit the feature level, which a new cluster must not need.
+        self.cluster.run("produce", topic, "--no-idempotence", stdin=text)
         self.cluster.run_until_ok("archive", "flush", topic)
 
     def test_the_loss_of_the_newest_object_hides_no_older_one(self):
@@ -91,6 +92,26 @@ class LossesTest(unittest.TestCase):
             self.assertEqual(self.cluster.run_until_ok("consume", topic).split(), ["first", "second", "third"])
         self.cluster.lab.start("verify", [CAIRN, "archive", "verify", "--archive-url", self.url]).await_output("intact")
 
+    def test_the_records_of_a_partition_without_objects_can_be_given_up(self):
+        topics = {"marked": ("topics",), "absent": ("topics", "starts", "ends")}
+        for topic in topics:
+            self.cluster.run("topic", "create", topic, "--segment-ms", "1s", "--local-retention-ms", "1s")
+            self.write(topic, "lost")
+            self.cluster.run_until_ok("archive", "status", topic, saying="on disks from 1")
+        self.cluster.nodes[0].stop(signal.SIGTERM)
+        for topic, kinds in topics.items():
+            for folder in [folder for kind in kinds for folder in self.store.glob(f"*/{kind}/{topic}~*")]:
+                shutil.rmtree(folder)
+        self.cluster.start_all()
+
+        for topic in topics:
+            self.cluster.run("produce", topic, stdin="kept")
+            self.cluster.run_until_ok("archive", "status", topic, saying=f"{topic} --partition 0 --before 1`")
+            self.cluster.fails("consume", topic, saying="missing from the archive")
+            self.cluster.run("topic", "delete-records", topic, "--partition", "0", "--before", "1", "--yes")
+            self.cluster.run_until_ok("archive", "flush", topic)
+            self.assertEqual(self.cluster.run_until_ok("consume", topic).split(), ["kept"])
+
     def test_consumers_get_no_record_of_another_history(self):
         self.cluster.run("topic", "create", "events", "--segment-ms", "1s")
         self.write("events", "shared")
@@ -129,6 +150,43 @@ class LossesTest(unittest.TestCase):
         verify = self.cluster.lab.start("verify", [CAIRN, "archive", "verify", "--archive-url", self.url])
         verify.await_output("look for a lifecycle rule")
 
+    def test_a_copy_in_conflict_deletes_nothing_of_the_other_history(self):
+        self.cluster.run("topic", "create", "events", "--segment-ms", "1s")
+        self.write("events", "shared")
+        snapshot = self.save(self.cluster.data_directory())
+        self.write("events", "right")
+        objects = set(self.store.glob("*/topics/events~*/0/*")) | set(self.store.glob("*/starts/events~*/0/*"))
+
+        self.restart_from(snapshot, self.cluster.data_directory())
+        for _ in range(3):
+            self.cluster.run("produce", "events", stdin="wrong")
+        self.cluster.attempt("archive", "flush", "events", "--timeout", "1")
+        self.cluster.run_until_ok("archive", "status", "events", saying="copies of this cluster|from a snapshot")
+        self.cluster.run("topic", "create", "control", "--segment-ms", "1s")
+        for _ in range(4):
+            self.write("control", "record")
+        for topic in ("events", "control"):
+            self.cluster.run("topic", "delete-records", topic, "--before", "3", "--yes")
+        wait_until(lambda: not list(self.store.glob(f"*/topics/control~*/0/{2:020}")), "retention has run")
+        found = set(self.store.glob("*/topics/events~*/0/*")) | set(self.store.glob("*/starts/events~*/0/*"))
+        self.assertEqual(found, objects)
+
+    def test_the_loss_of_the_folder_of_a_restored_topic_is_no_expiry(self):
+        self.cluster.run("topic", "create", "events")
+        self.write("events", "restored")
+        self.cluster.run("restore", "--from", self.url, "--topic", "events", "--as", "linked")
+        self.write("linked", "own")
+        self.cluster.nodes[0].stop(signal.SIGTERM)
+        for folder in list(self.store.glob("*/*/events~*")):
+            shutil.rmtree(folder)
+        self.cluster.start_all()
+
+        self.assertEqual(self.cluster.run_until_ok("consume", "linked", "--from", "1"), "own\n")
+        self.cluster.fails("consume", "linked", saying="missing from the archive")
+        self.cluster.fails("restore", "--from", self.url, "--topic", "linked", "--as", "copy", "--copy", saying="lost")
+        self.cluster.run("archive", "accept", "linked", "--archive-url", self.url)
+        self.assertEqual(self.cluster.run_until_ok("consume", "linked"), "own\n")
+
     def test_a_restore_in_place_reports_a_hole(self):
         self.cluster.run("topic", "create", "events")
         for text in ("first", "second", "third"):
@@ -154,6 +212,14 @@ class LossesTest(unittest.TestCase):
         middle.unlink()
         self.cluster.fails("consume", "events", "--from", "1970-01-01T00:00:02Z", saying="missing from the archive")
         self.assertEqual(self.cluster.run("consume", "events", "--from", "1970-01-01T00:00:01Z", "-n", "1"), "at-1\n")
+
+        self.cluster.nodes[0].stop()
+        middle.with_name(f"{0:020}").unlink()
+        self.cluster.start_all()
+        self.cluster.run_until_ok("consume", "events", "--from", "2")
+        for command in (("consume", "events", "--from"), ("topic", "delete-records", "events", "--yes", "--before")):
+            for second in (1, 2):
+                self.cluster.fails(*command, f"1970-01-01T00:00:0{second}Z", saying="missing from the archive")
 
     def test_nothing_is_uploaded_before_the_start_marker_of_another_history(self):
         self.cluster.run("topic", "create", "events")

@@ -360,7 +360,7 @@ void ArchiveService::KeepBases() {
                                            .deleted_before = partition->deleted_before,
                                            .chain_start = work.Range().start.value_or(Offset()),
                                            .aborted = hosted->partition->aborted()};
-    if (!work.bases->IsDue(facts)) {
+    if (facts.chain.conflict || !work.bases->IsDue(facts)) {
       if (!work.bases->is_waiting()) work.base_duty->Cancel();
       continue;
     }
@@ -398,7 +398,10 @@ void ArchiveService::RemoveDue() {
     policy.deleted_before = std::max(policy.deleted_before, work.bases->needless_before());
     archive::ChainRetention::LogExtent extent = work.Extent();
     extent.tolerates_gaps = Has(view->metadata, feature::kConcurrentArchiveDeletion);
-    if (work.retention->IsDue(policy, extent)) {
+    // In a conflict, the objects may be the only copy of another history.
+    if (work.archiver->status().conflict) {
+      work.retention_duty->Cancel();
+    } else if (work.retention->IsDue(policy, extent)) {
       StartRemoval(work, policy, extent);
     } else if (!work.retention->is_waiting()) {
       work.retention_duty->Cancel();

@@ -6,6 +6,7 @@
 #include "archive/log_match.h"
 #include "cluster/archive/archive_folder.h"
 #include "cluster/node/node.h"
+#include "cluster/plan/commands/command_gate.h"
 #include "cluster/plan/commands/features.h"
 #include "cluster/replicas/retention.h"
 #include "consensus/raft/raft_replica.h"
@@ -134,9 +135,8 @@ void DiskTrimmer::RecordEnds() {
   if (stopped_ || is_recording_ || unrecorded_ends_.empty()) return;
   const auto view = dependencies_.node->metadata();
   const Metadata& metadata = view->metadata;
-  // The command would prevent the rollback of an upgrade.
-  if (std::max(metadata.feature_level, metadata.used_features.level) < feature::kArchivedEnds.level)
-    return;
+  const bool has_passed_rollback = metadata.used_features.level >= feature::kArchivedEnds.level;
+  if (!has_passed_rollback && !MayUseUnasked(metadata, feature::kArchivedEnds)) return;
 
   std::erase_if(unrecorded_ends_, [&metadata](const auto& one) {
     const PartitionInfo* const partition = metadata.FindPartition(one.first);

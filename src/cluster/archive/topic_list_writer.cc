@@ -16,6 +16,7 @@ namespace {
 constexpr int64_t kWriteEveryMs = 60'000;
 // An unchanged list is written again, before a lifecycle rule moves it to an offline tier.
 constexpr int64_t kListRefreshMs = 86'400'000;
+constexpr int64_t kCheckEveryMs = 600'000;
 constexpr int64_t kCleanUpAgainMs = 60'000;
 // The delay after the store has rejected the replacement of a list.
 constexpr int64_t kEmptyAgainMs = 86'400'000;
@@ -70,7 +71,10 @@ void TopicListWriter::Poll() {
   if (busy_) return;
   const bool may_write = flushes_next_ || NowMs() >= next_ms_;
   flushes_next_ = false;
-  if (!may_write || !IsOutdated(view)) return CleanUp();
+  if (!may_write || !IsOutdated(view)) {
+    const bool has_list = last_ && last_->number > 0;
+    return has_list && NowMs() >= next_check_ms_ ? CheckIsStored(view) : CleanUp();
+  }
 
   busy_ = true;
   list_duty_.MarkDue();
@@ -85,6 +89,21 @@ bool TopicListWriter::IsOutdated(const View& view) const {
   const bool has_changes = view != written_ || !moved_.empty();
   if (!last_ || has_changes || skipped_) return true;
   return last_->number > 0 && dependencies_.clock->WallMs() - last_->written_ms >= kListRefreshMs;
+}
+
+void TopicListWriter::CheckIsStored(const View& view) {
+  busy_ = true;
+  next_check_ms_ = NowMs() + kCheckEveryMs;
+  archive::FindTopicListNumber(*dependencies_.store, view->metadata.cluster_id,
+                               [self = shared_from_this()](const absl::StatusOr<uint64_t>& number) {
+                                 if (!number.ok()) return self->Fail(number.status());
+                                 self->busy_ = false;
+                                 if (*number < self->last_->number) {
+                                   self->last_->written_ms = 0;  // due for its refresh
+                                   self->flushes_next_ = true;
+                                 }
+                                 self->Poll();
+                               });
 }
 
 void TopicListWriter::Read(const View& view) {
@@ -162,6 +181,7 @@ void TopicListWriter::Put(archive::StoredTopicList next, View view) {
         if (!put.ok()) return self->Fail(put.status());
         self->last_ = std::move(next);
         self->next_ms_ = self->NowMs() + kWriteEveryMs;
+        self->next_check_ms_ = self->NowMs() + kCheckEveryMs;
         self->written_.reset();
         self->OnCurrent(std::move(view));
       });

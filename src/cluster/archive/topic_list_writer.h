@@ -4,7 +4,7 @@
 //
 // The controller writes the list when it has changed, at most once a minute. Each list has a
 // new name. If two nodes both act as controller, one write wins, and the other node continues
-// from that list.
+// from that list. A list that has disappeared from the store is written again.
 //
 // Belongs to the executor on which the store answers.
 #pragma once
@@ -51,6 +51,7 @@ class TopicListWriter : public std::enable_shared_from_this<TopicListWriter> {
   // Writes the list now if it has changed. A restore finds only topics that are in the list.
   void Flush() {
     flushes_next_ = true;
+    next_check_ms_ = 0;
     Poll();
   }
 
@@ -62,6 +63,7 @@ class TopicListWriter : public std::enable_shared_from_this<TopicListWriter> {
   using View = std::shared_ptr<const MetadataView>;
 
   bool IsOutdated(const View& view) const;
+  void CheckIsStored(const View& view);
   void Read(const View& view);
   // Continues without the last list, which is in an offline tier.
   void SkipOfflineList(const View& view);
@@ -87,6 +89,7 @@ class TopicListWriter : public std::enable_shared_from_this<TopicListWriter> {
   bool busy_ = false;
   int64_t next_ms_ = 0;
   bool flushes_next_ = false;  // regardless of next_ms_
+  int64_t next_check_ms_ = 0;
   int64_t next_cleanup_ms_ = 0;
   std::set<std::string> moved_;  // the objects of deleted topics that the next list omits
   std::optional<archive::TopicList> skipped_;  // an offline list that has become readable

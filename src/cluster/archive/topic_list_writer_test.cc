@@ -124,6 +124,28 @@ class TopicListWriterTest : public testing::Test {
                                     .duties = duties_});
 };
 
+TEST_F(TopicListWriterTest, WritesALostListAgainAtAFlushOrWithinTenMinutes) {
+  const auto lose_all = [this] {
+    for (const auto& [name, content] : store_.Objects())
+      store_.Delete(name, [](const absl::Status& status) { EXPECT_OK(status); });
+    executor_.RunFor(kSecondNs);
+    EXPECT_EQ(Stored().number, 0);
+  };
+  AddTopic("orders");
+  PollFor(700);
+  EXPECT_EQ(Stored().number, 1);
+
+  lose_all();
+  PollFor(601);
+  EXPECT_NE(Stored().list.Find("orders"), nullptr);
+
+  lose_all();
+  writer_->Flush();
+  PollFor(1);
+  EXPECT_NE(Stored().list.Find("orders"), nullptr);
+  EXPECT_FALSE(HasFailed());
+}
+
 TEST_F(TopicListWriterTest, WritesTheListWhenItHasChangedAtMostOnceAMinute) {
   AddTopic("orders");
   PollFor(1);
