@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <csignal>
+#include <filesystem>
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -211,6 +212,14 @@ TEST_F(GossipClusterTest, KeysKeepStrangersOutAndAreRotatedByCommands) {
   }
   EXPECT_EQ(Run(0, {"cluster", "keys", "install"}).exit_code, 2);
   EXPECT_EQ(Run(0, {"cluster", "keys", "install", "short"}).exit_code, 2);
+
+  // No file can replace a directory.
+  const std::string unwritable = nodes_[2]->data_dir() + "/gossip-keyring.json";
+  std::filesystem::remove(unwritable);
+  std::filesystem::create_directories(unwritable + "/obstacle");
+  const FinishedProcess unsaved = Run(0, {"cluster", "keys", "install", key});
+  EXPECT_EQ(unsaved.exit_code, 1);
+  EXPECT_THAT(unsaved.out + unsaved.err, HasSubstr("the change is not saved"));
 }
 
 TEST_F(GossipClusterTest, ANodeOfAnotherClusterIsReportedAndNotAdmitted) {

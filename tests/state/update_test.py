@@ -366,6 +366,26 @@ class UpdateTest(InitClusterTest):
         (prod / "node-2").rename(prod / "elsewhere")
         self.assertIn("this member has no files here", self.update(prod, "--rotate-ca", "switch", status=1))
 
+    def test_a_gossip_member_that_is_no_node_gets_no_new_key(self):
+        prod, _ = self.start_cluster("prod", 1)
+        other, key = self.init("other", 1), self.setting(prod, 1, "encrypt")
+        stranger = self.lab.start(
+            "stranger",
+            [
+                *(self.lab.cairn, "server", "--config-file", str(other / "node-1/cairn.yaml")),
+                *("--node-name", "node-9", "--encrypt", key, "--start-join-addrs", self.setting(prod, 1, "bind_addr")),
+                *("--cluster-identity", self.setting(prod, 1, "cluster_identity")),
+            ],
+        )
+        self.cairn("profile", "use", "prod")
+        self.await_saying("node-9", "cluster", "members")
+        self.assertIn("all would get the new key", self.update(prod, "--rotate-gossip-key", status=1))
+        self.assertEqual(list(json.loads(self.cairn("cluster", "keys", "list", "-o", "json"))["keys"]), [key])
+
+        stranger.stop(signal.SIGTERM)
+        self.await_saying("every node uses the files", "cluster", "update", str(prod), "--rotate-gossip-key")
+        self.assertNotEqual(self.setting(prod, 1, "encrypt"), key)
+
     def test_clients_use_both_sites_but_nodes_stay_in_theirs(self):
         west, (west_node,) = self.start_cluster("west", 1)
         east, _ = self.start_cluster("east", 1)

@@ -1,6 +1,5 @@
 #include "apps/setup/gossip_key.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "apps/setup/node_changes.h"
@@ -13,7 +12,13 @@ namespace {
 absl::StatusOr<KeysInfo> ChangeKeysOfAll(const ClusterDirectory& directory, Admin& admin,
                                          KeyOperation operation, const std::string& key) {
   CAIRN_ASSIGN_OR_RETURN(KeysInfo keys, admin.ChangeKeys(operation, key));
-  const int32_t expected = std::max(keys.members, static_cast<int32_t>(directory.nodes().size()));
+  const auto expected = static_cast<int32_t>(directory.nodes().size());
+  if (keys.members > expected) {
+    return absl::FailedPreconditionError(base::StrCat(
+        "the gossip key is not rotated: gossip has ", keys.members, " members but the directory ",
+        expected, ", and all would get the new key; find the others with `cairn cluster members`, ",
+        "stop them or block their traffic, and repeat the command"));
+  }
   const int32_t succeeded = keys.answers - keys.errors;
   if (succeeded == expected) return keys;
   return absl::FailedPreconditionError(

@@ -13,7 +13,7 @@ namespace cairn::apps {
 absl::StatusOr<bool> AdoptGossipKey(ClusterDirectory& directory, Admin& admin);
 
 // Makes a new key the only one of all members, and writes it into the node files. Errors: also
-// FAILED_PRECONDITION if a node does not take part.
+// FAILED_PRECONDITION if a node does not take part, or gossip has other members.
 absl::Status RotateGossipKey(ClusterDirectory& directory, Admin& admin);
 
 // Errors: FAILED_PRECONDITION if the members accept several keys, as after an interrupted rotation.

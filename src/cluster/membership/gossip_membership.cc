@@ -77,6 +77,7 @@ absl::StatusOr<std::shared_ptr<GossipMembership>> GossipMembership::Start(
   const Dependencies& with = membership->dependencies_;
   const MembershipOptions& wanted = membership->options_;
   gossip::SerfConfig config;
+  config.saves_keyring = true;
   config.swim.name = wanted.description.name;
   if (!wanted.advertised_ip.empty()) {
     CAIRN_ASSIGN_OR_RETURN(config.swim.address,
@@ -239,9 +240,13 @@ void GossipMembership::OnEvent(const gossip::SerfEvent& event) {
   } else if (const auto* user = std::get_if<gossip::UserEvent>(&event)) {
     Event(EventLevel::kInfo, "user event",
           {{"name", user->name}, {"payload_bytes", base::StrCat(user->payload.size())}});
-  } else if (std::holds_alternative<gossip::KeyringChanged>(event)) {
+  } else if (const auto* keys = std::get_if<gossip::KeyringChanged>(&event)) {
     Event(EventLevel::kInfo, "gossip keyring changed", {});
-    SaveKeyring();
+    SaveKeyring(env::On(*dependencies_.executor, [self = shared_from_this(),
+                                                  changed = *keys](const absl::Status& saved) {
+      if (self->gossip_ == nullptr) return;
+      self->gossip_->With([&](Serf& serf) { serf.AnswerKeyChange(changed, saved); });
+    }));
   } else if (const auto* lost = std::get_if<gossip::NameLost>(&event)) {
     Event(EventLevel::kError, "another node gossips under this name",
           {{"name", options_.description.name},
@@ -542,15 +547,18 @@ void GossipMembership::SaveSnapshot() {
   });
 }
 
-void GossipMembership::SaveKeyring() {
+void GossipMembership::SaveKeyring(absl::AnyInvocable<void(absl::Status)> done) {
   // The data directory may not be locked yet. Look then writes the keyring.
-  if (node_ == nullptr || gossip_ == nullptr || !gossip_->serf().keyring().enabled()) return;
+  if (node_ == nullptr || gossip_ == nullptr || !gossip_->serf().keyring().enabled())
+    return done(absl::OkStatus());
   is_keyring_unsaved_ = false;
-  dependencies_.files->Post([self = shared_from_this(), keys = gossip_->serf().keyring().keys()] {
+  dependencies_.files->Post([self = shared_from_this(), keys = gossip_->serf().keyring().keys(),
+                             then = std::move(done)]() mutable {
     const absl::Status written =
         WriteKeyring(*self->dependencies_.fs, self->options_.keyring_file, keys);
     self->is_keyring_unsaved_ = !written.ok();
     self->keyring_duty_.Report(written);
+    then(written);
   });
 }
 

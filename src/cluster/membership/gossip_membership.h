@@ -164,7 +164,8 @@ class GossipMembership final : public std::enable_shared_from_this<GossipMembers
   void SayAlone(bool wanted);
   void FollowRemovals();
   void SaveSnapshot();
-  void SaveKeyring();
+  // The duty reports a failure, too. `done` runs on any thread.
+  void SaveKeyring(absl::AnyInvocable<void(absl::Status)> done = [](const absl::Status&) {});
 
   void EndLeave();
 

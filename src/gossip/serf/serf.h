@@ -117,6 +117,8 @@ class Serf final : private SwimDelegate {
   // FAILED_PRECONDITION without encryption; INVALID_ARGUMENT for a key of another length.
   absl::Status AskKeys(KeyOperation operation, const std::string& key,
                        absl::AnyInvocable<void(KeyResult)> done);
+  // With SerfConfig::saves_keyring, call it once for each KeyringChanged.
+  void AnswerKeyChange(const KeyringChanged& change, const absl::Status& saved);
 
   // ---- what is so ----
 

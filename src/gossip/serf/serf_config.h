@@ -16,6 +16,8 @@ struct SerfConfig {
   Tags tags;
   // Keys of 16, 24 or 32 bytes, the primary first; none: nothing is sealed.
   std::vector<std::string> keys;
+  // The program saves a changed keyring, and then calls Serf::AnswerKeyChange.
+  bool saves_keyring = false;
   std::string label;
   MemberFilter* filter = nullptr;  // outlives the node; null: all members are admitted
 

@@ -47,7 +47,9 @@ struct IncomingQuery {
 };
 
 // Keys were installed, used or removed: a keyring file is out of date.
-struct KeyringChanged {};
+struct KeyringChanged {
+  Query query;  // for Serf::AnswerKeyChange
+};
 
 // Another node has this node's name, and most of the others mean that one: this one should end.
 struct NameLost {

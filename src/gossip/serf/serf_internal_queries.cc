@@ -67,11 +67,19 @@ void Serf::AnswerKeyQuery(const Query& query, std::string_view operation) {
     status = operation == kInstallKey ? envelope_.keyring.Install(request->key)
              : operation == kUseKey   ? envelope_.keyring.Use(request->key)
                                       : envelope_.keyring.Remove(request->key);
-    if (status.ok()) events_out_.push_back(KeyringChanged{});
+    if (status.ok()) events_out_.push_back(KeyringChanged{query});
+    if (status.ok() && config_.saves_keyring) return;
   }
   response.ok = status.ok();
   response.message = base::StdView(status.message());
   Answer(query, 0, Encode(response));
+}
+
+void Serf::AnswerKeyChange(const KeyringChanged& change, const absl::Status& saved) {
+  KeyResponse response;
+  response.ok = saved.ok();
+  if (!saved.ok()) response.message = "the change is not saved: " + std::string(saved.message());
+  Answer(change.query, 0, Encode(response));
 }
 
 absl::Status Serf::AskKeys(KeyOperation operation, const std::string& key,
