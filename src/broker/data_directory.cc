@@ -143,7 +143,7 @@ absl::Status DataDirectory::ParseIdentity(std::string_view content) {
       journal_files_ = identity["journal_files"].get<uint32_t>();
       continue;
     }
-    if (name != kTransactionsRequirement) {
+    if (name != kTransactionsRequirement && name != kLevel8Requirement) {
       return absl::UnimplementedError(
           base::StrCat(path_, " requires the feature ", base::DumpJson(feature),
                        ". Use the version of cairn that wrote it, or a newer one"));
@@ -225,6 +225,7 @@ absl::Status DataDirectory::Await(const base::Uuid& cluster_id) {
 }
 
 absl::Status DataDirectory::Leave(const base::Uuid& awaited, const base::Uuid& node_uuid) {
+  required_.erase(std::string(kLevel8Requirement));  // the other cluster may be older
   return ChangeIdentity({.node_uuid = node_uuid, .awaited = awaited});
 }
 

@@ -27,6 +27,7 @@ inline constexpr int kDataFormatVersion = 2;
 // The format of a directory that lists features in "requires". Releases before 0.4 reject it.
 inline constexpr int kDataFormatWithFeatures = 3;
 inline constexpr std::string_view kTransactionsRequirement = "transactions";
+inline constexpr std::string_view kLevel8Requirement = "level-8";
 
 class DataDirectory {
  public:

@@ -142,6 +142,14 @@ def check_rollback(old, new, node):
     print("the earlier program serves the directory after a rollback")
 
 
+def check_late_rollback(old, node):
+    wait_until(lambda: "level-8" in (node.data / "cairn.json").read_text(), "the upgrade is final", 300)
+    node.stop(signal.SIGTERM)
+    node.program = old
+    if node.try_start() or "Use the version of cairn that wrote it" not in node.output():
+        sys.exit(f"FAILED: the earlier program does not reject the directory: {node.output()[-3000:]}")
+
+
 def is_before_0_5(program):
     return bool(re.search(r"\b0\.[1-4]\.", subprocess.check_output([program, "--version"], text=True)))
 
@@ -233,6 +241,7 @@ def main(old, new, directory):
         if wrong or writer.errors:
             sys.exit(f"FAILED: {sorted(wrong)[:5]} {writer.errors[:3]}")
         check_transactions(old, servers, directory)
+        check_late_rollback(old, nodes[0])
 
 
 main(*map(os.path.abspath, sys.argv[1:]))

@@ -188,10 +188,10 @@ TEST_P(PowerCutTest, TheToolsSeeJournaledRecordsAndACleanStopRemovesTheJournal) 
       RunCommand(Cairn({"log", "verify", Data("topics/t~2"), "--output", "json"}));
   ASSERT_EQ(verified.exit_code, 0) << verified.out << verified.err;
   EXPECT_EQ(nlohmann::json::parse(verified.out)["records"], produced_);
-  EXPECT_THAT(ReadWholeFile(Data("cairn.json")), HasSubstr(R"("format":3)"));
+  EXPECT_THAT(ReadWholeFile(Data("cairn.json")), HasSubstr("journal"));
   StartAll();
   Terminate(0);
-  EXPECT_THAT(ReadWholeFile(Data("cairn.json")), HasSubstr(R"("format":2)"));
+  EXPECT_THAT(ReadWholeFile(Data("cairn.json")), ::testing::Not(HasSubstr("journal")));
   EXPECT_FALSE(std::filesystem::exists(Data("journal")));
   CutPower();
   StartAll();

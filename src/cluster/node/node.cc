@@ -392,7 +392,7 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
             core_.arranger->Tidy();
             joining_->GreetOthers();
             registration_->Poll();
-            if (UsesTransactions(core_.metadata()->metadata)) RequireTransactions();
+            RequireFeaturesOf(core_.metadata()->metadata);
           },
       .known_others = [this] { return core_.KnownOthers(); },
       .duties = core_.duties});
@@ -451,7 +451,7 @@ void Node::OnMetadata(const std::shared_ptr<const MetadataView>& view) {
       view->applied >= core_.controller->replica().log()->end_offset()) {
     core_.clock_watch->Poll(view->metadata);
   }
-  if (UsesTransactions(view->metadata)) RequireTransactions();
+  RequireFeaturesOf(view->metadata);
   if (!core_.rollback->went_back()) core_.arranger->Follow(view);
 }
 
@@ -462,13 +462,22 @@ void Node::PublishAccessRules(const Metadata& metadata) const {
   if (to.on_acls) to.on_acls(metadata.acls);
 }
 
-// An earlier release would compact aborted records into committed ones.
-void Node::RequireTransactions() {
-  if (requires_transactions_.exchange(true)) return;
-  core_.host->opener(kControllerGroup).Post([this] {
-    const absl::Status saved = core_.directory->Require(broker::kTransactionsRequirement);
+void Node::RequireFeaturesOf(const Metadata& metadata) {
+  // An earlier release would compact aborted records into committed ones.
+  if (UsesTransactions(metadata)) Require(broker::kTransactionsRequirement, requires_transactions_);
+
+  // An earlier release cannot apply the metadata any more, but could become the controller.
+  static_assert(kNewestFeatureLevel == 8, "a new level needs its own requirement");
+  if (std::max(metadata.feature_level, metadata.used_features.level) >= kNewestFeatureLevel)
+    Require(broker::kLevel8Requirement, requires_level_);
+}
+
+void Node::Require(std::string_view requirement, std::atomic<bool>& is_required) {
+  if (is_required.exchange(true)) return;
+  core_.host->opener(kControllerGroup).Post([this, requirement, &is_required] {
+    const absl::Status saved = core_.directory->Require(requirement);
     format_duty_.Report(saved);
-    if (!saved.ok()) requires_transactions_ = false;  // the next tidying tries again
+    if (!saved.ok()) is_required = false;  // the next tidying tries again
   });
 }
 

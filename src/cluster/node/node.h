@@ -229,7 +229,9 @@ class Node final : public broker::Broker {
   void StopGossip();
   void OnMetadata(const std::shared_ptr<const MetadataView>& view);  // on the controller's loop
   void PublishAccessRules(const Metadata& metadata) const;
-  void RequireTransactions();
+  // Keeps the releases that lack these features from opening the data directory.
+  void RequireFeaturesOf(const Metadata& metadata);
+  void Require(std::string_view requirement, std::atomic<bool>& is_required);
   void OnGroupClosed(GroupId group, const absl::Status& why);
   // As Arranger::Dependencies::producers_before.
   void FindProducersBefore(const broker::ReplicaSpec& spec,
@@ -261,6 +263,7 @@ class Node final : public broker::Broker {
   CompactionCounters compaction_counters_;
   bool gossips_ = false;                            // the membership knows this node
   std::atomic<bool> requires_transactions_{false};  // the data directory does, or is about to
+  std::atomic<bool> requires_level_{false};         // likewise
   telemetry::DutyItem format_duty_{core_.duties, telemetry::Duty::kNodeState,
                                    "the format of the data directory"};
 };

@@ -307,7 +307,12 @@ void Supervisor::Reconcile(const MetadataView& view, int64_t now_ms) {
   ReconcilePlan plan = cluster::Reconcile(metadata, observed_, now_ms, options);
   for (const ReplicaMove& move : plan.moves) OnMove(move);
   LogDecisions(plan);
-  const std::optional<SetFeatureLevel> level = NextFeatureLevel(metadata);
+  // A node that was stopped just after its upgrade may return with the old version.
+  const bool hears_all = std::ranges::all_of(metadata.nodes, [this](const auto& one) {
+    const NodeInfo& node = one.second;
+    return !node.is_member() || node.state == NodeState::kDead || observed_.Hears(node.id);
+  });
+  const auto level = hears_all ? NextFeatureLevel(metadata) : std::nullopt;
   if (!level || !feature_level_due_ms_) feature_level_due_ms_ = now_ms + kFeatureLevelDelayMs;
   if (level && now_ms >= *feature_level_due_ms_) plan.commands.emplace_back(*level);
   has_news_ = !plan.commands.empty();

@@ -25,5 +25,14 @@ TEST_F(FeatureLevelTest, IsCommittedOnceTheClusterHasFormedAndSurvivesARestart) 
   EXPECT_EQ(LevelOn(0), cluster::kNewestFeatureLevel);
 }
 
+TEST_F(FeatureLevelTest, WaitsForAStoppedNodeThatMayBeRolledBack) {
+  cluster_.machine(2).Crash(/*silent=*/false);
+  world_.fabric.RunFor(2 * cluster::kFeatureLevelDelayMs * 1'000'000);
+  EXPECT_EQ(LevelOn(0), 0);
+  cluster_.machine(2).Boot();
+  world_.fabric.RunFor(cluster::kFeatureLevelDelayMs * 1'000'000);
+  EXPECT_TRUE(RunUntil([&] { return LevelOn(0) == cluster::kNewestFeatureLevel; }));
+}
+
 }  // namespace
 }  // namespace cairn::sim
