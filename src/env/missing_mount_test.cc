@@ -32,6 +32,11 @@ TEST(MissingMountTest, AWritableDirectoryOfASystemdServiceIsNoDisk) {
             std::nullopt);
 }
 
+TEST(MissingMountTest, AMountedDiskNeedsNoneAboveIt) {
+  const std::string unused = "/dev/sr0 /mnt iso9660 noauto 0 0\n";
+  EXPECT_EQ(FindMissingMount("/mnt/backup/cairn", unused + kFstab, kMounted), std::nullopt);
+}
+
 TEST(MissingMountTest, OtherDirectoriesAreNobodysBusiness) {
   for (const char* path : {"/mnt/backup2", "/mnt", "/var/backups", "/"}) {
     EXPECT_EQ(FindMissingMount(path, kFstab, kRootOnly), std::nullopt) << path;
