@@ -17,7 +17,7 @@ absl::StatusOr<KeysInfo> ChangeKeysOfAll(const ClusterDirectory& directory, Admi
     return absl::FailedPreconditionError(base::StrCat(
         "the gossip key is not rotated: gossip has ", keys.members, " members but the directory ",
         expected, ", and all would get the new key; find the others with `cairn cluster members`, ",
-        "stop them or block their traffic, and repeat the command"));
+        "stop them or block their traffic in both directions, and repeat the command"));
   }
   const int32_t succeeded = keys.answers - keys.errors;
   if (succeeded == expected) return keys;

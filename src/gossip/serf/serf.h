@@ -114,7 +114,8 @@ class Serf final : private SwimDelegate {
   // kMaxQueryResponseBytes.
   absl::Status Respond(uint64_t handle, std::string payload);
   // Changes the keyrings of all members, or lists them. `key` as bytes. Errors: those of Ask;
-  // FAILED_PRECONDITION without encryption; INVALID_ARGUMENT for a key of another length.
+  // FAILED_PRECONDITION without encryption, or if a member that has just failed would get a new
+  // key; INVALID_ARGUMENT for a key of another length.
   absl::Status AskKeys(KeyOperation operation, const std::string& key,
                        absl::AnyInvocable<void(KeyResult)> done);
   // With SerfConfig::saves_keyring, call it once for each KeyringChanged.

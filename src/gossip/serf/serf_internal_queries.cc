@@ -91,6 +91,18 @@ absl::Status Serf::AskKeys(KeyOperation operation, const std::string& key,
       key.size() != 32) {
     return absl::InvalidArgumentError("a key must be 16, 24 or 32 bytes");
   }
+  const bool reveals_new_key =
+      operation == KeyOperation::kInstall || operation == KeyOperation::kUse;
+  for (const auto& [name, member] : members_) {
+    // The others may have noticed the failure a little later.
+    const int64_t told_until_ns = member.gone_ns + config_.swim.gossip_to_dead_ns * 4 / 3;
+    if (reveals_new_key && member.status == MemberStatus::kFailed &&
+        scheduler_.now_ns() < told_until_ns) {
+      return absl::FailedPreconditionError(
+          "the member " + name +
+          " has only just failed, and would still get the key; try again in a minute");
+    }
+  }
   struct Answers {
     KeyResult result;
     absl::AnyInvocable<void(KeyResult)> done;

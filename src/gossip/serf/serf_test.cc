@@ -301,6 +301,22 @@ TEST(SerfTest, KeysAreRotatedByQueries) {
   EXPECT_EQ(cluster->failures_told(), 0u);
 }
 
+TEST(SerfTest, NoNewKeyIsSentWhileAFailedMemberStillGetsGossip) {
+  auto cluster =
+      Formed(3, {.configure = [](SerfConfig& config) { config.keys = {"0123456789abcdef"}; }});
+  const auto install = [&cluster] {
+    return cluster->On(0, [](Serf& serf) {
+      return serf.AskKeys(KeyOperation::kInstall, "fedcba9876543210", [](const KeyResult&) {});
+    });
+  };
+  cluster->Kill(2);
+  cluster->RunFor(20 * kNsPerSecond);
+  ASSERT_EQ(cluster->Seeing("n2", MemberStatus::kFailed), 2u);
+  EXPECT_TRUE(absl::IsFailedPrecondition(install()));
+  cluster->RunFor(40 * kNsPerSecond);
+  EXPECT_TRUE(install().ok());
+}
+
 TEST(SerfTest, WhatAllHaveAnsweredIsToldAtOnce) {
   auto cluster =
       Formed(1, {.configure = [](SerfConfig& config) { config.keys = {"0123456789abcdef"}; }});
