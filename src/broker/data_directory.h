@@ -71,6 +71,7 @@ class DataDirectory {
   absl::Status Leave(const base::Uuid& awaited, const base::Uuid& node_uuid);
   // Keeps versions without this feature from opening the directory. Durable on return. Blocking.
   absl::Status Require(std::string_view feature);
+  bool Requires(std::string_view feature) const { return required_.contains(std::string(feature)); }
 
   log::Journal& journal() { return *journal_; }
   // The number of journal files that the directory at `path` depends on. Only reads.

@@ -3,6 +3,7 @@
 import os
 import random
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -142,12 +143,16 @@ def check_rollback(old, new, node):
     print("the earlier program serves the directory after a rollback")
 
 
-def check_late_rollback(old, node):
+def check_late_rollback(old, node, snapshot):
     wait_until(lambda: "level-8" in (node.data / "cairn.json").read_text(), "the upgrade is final", 300)
     node.stop(signal.SIGTERM)
     node.program = old
     if node.try_start() or "Use the version of cairn that wrote it" not in node.output():
         sys.exit(f"FAILED: the earlier program does not reject the directory: {node.output()[-3000:]}")
+    shutil.rmtree(node.data)
+    snapshot.rename(node.data)
+    node.start()
+    node.await_output("runs an older release than the cluster now needs")
 
 
 def is_before_0_5(program):
@@ -215,6 +220,9 @@ def main(old, new, directory):
         admin.create_topics([NewTopic("idle", 12, NODES)])["idle"].result()
         cluster.run("topic", "create", "file")
         cluster.run("produce", "file", "--raw", "65536", "--file", new)
+        nodes[0].stop(signal.SIGTERM)
+        snapshot = shutil.copytree(nodes[0].data, lab.directory / "snapshot")
+        nodes[0].start_ready()
         writer = Writer(servers)
         writer.start()
         wait_until(lambda: len(writer.table) > KEYS / 2, "half of the keys are written")
@@ -241,7 +249,7 @@ def main(old, new, directory):
         if wrong or writer.errors:
             sys.exit(f"FAILED: {sorted(wrong)[:5]} {writer.errors[:3]}")
         check_transactions(old, servers, directory)
-        check_late_rollback(old, nodes[0])
+        check_late_rollback(old, nodes[0], snapshot)
 
 
 main(*map(os.path.abspath, sys.argv[1:]))

@@ -115,6 +115,7 @@ absl::Status Node::Start() {
   CAIRN_ASSIGN_OR_RETURN(core_.directory, broker::DataDirectory::Open(
                                               *core_.dependencies.fs, *core_.dependencies.random,
                                               core_.options.broker.data_dir));
+  core_.requires_level = core_.directory->Requires(broker::kLevel8Requirement);
   if (core_.directory->is_new()) {
     core_.Event(EventLevel::kInfo, "beginning with an empty data directory",
                 {{"path", core_.directory->path()},
@@ -469,7 +470,7 @@ void Node::RequireFeaturesOf(const Metadata& metadata) {
   // An earlier release cannot apply the metadata any more, but could become the controller.
   static_assert(kNewestFeatureLevel == 8, "a new level needs its own requirement");
   if (std::max(metadata.feature_level, metadata.used_features.level) >= kNewestFeatureLevel)
-    Require(broker::kLevel8Requirement, requires_level_);
+    Require(broker::kLevel8Requirement, core_.requires_level);
 }
 
 void Node::Require(std::string_view requirement, std::atomic<bool>& is_required) {

@@ -263,7 +263,6 @@ class Node final : public broker::Broker {
   CompactionCounters compaction_counters_;
   bool gossips_ = false;                            // the membership knows this node
   std::atomic<bool> requires_transactions_{false};  // the data directory does, or is about to
-  std::atomic<bool> requires_level_{false};         // likewise
   telemetry::DutyItem format_duty_{core_.duties, telemetry::Duty::kNodeState,
                                    "the format of the data directory"};
 };

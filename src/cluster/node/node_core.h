@@ -160,7 +160,9 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   std::atomic<bool> member{false};    // the replica of the controller's Raft group runs
   std::atomic<bool> ended{false};     // by End
   std::atomic<bool> restarts{false};  // it has ended with kWentBack
-  env::Scope scope;                   // on the controller's loop; stopped with the node
+  // The data directory requires the newest feature level, or is about to.
+  std::atomic<bool> requires_level{false};
+  env::Scope scope;  // on the controller's loop; stopped with the node
 
   consensus::CopyBudget copies{options.copies};  // of all partitions
   // The metadata waits for no partition, and has no rate limit.

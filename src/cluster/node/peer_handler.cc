@@ -49,6 +49,11 @@ absl::Status PeerHandler::ValidatePeer(const consensus::PeerIdentity& peer,
                          {{"node_id", base::StrCat(peer.node.value())}});
 }
 
+// A node that returns with an earlier release and an old copy of its disk must get no vote.
+uint16_t PeerHandler::LowestPeerVersion() {
+  return core_.requires_level ? consensus::kPeerVersionWithLevel8 : consensus::kPeerVersionMin;
+}
+
 consensus::DiskMark PeerHandler::MarkOf(NodeId peer) { return core_.rollback->MarkOf(peer); }
 
 absl::Status PeerHandler::ValidateOwnMark(const consensus::PeerIdentity& peer,

@@ -31,6 +31,7 @@ class PeerHandler final : public consensus::PeerTransport::Handler {
   }
   void OnMessagesEnd() override { OnLaneMessages(std::exchange(received_, {})); }
   consensus::DiskMark MarkOf(NodeId peer) override;
+  uint16_t LowestPeerVersion() override;
   absl::Status ValidateOwnMark(const consensus::PeerIdentity& peer,
                                const consensus::DiskMark& mark) override;
   void OnLaneMessages(std::vector<consensus::ReceivedMessage>&& messages) override;

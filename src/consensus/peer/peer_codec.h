@@ -21,8 +21,9 @@ namespace cairn::consensus {
 
 // The versions of the protocol that this program speaks; see docs/formats/peer.md.
 inline constexpr uint16_t kPeerVersionMin = 2;
-inline constexpr uint16_t kPeerVersionMax = 6;
+inline constexpr uint16_t kPeerVersionMax = 7;
 inline constexpr uint16_t kPeerVersionWithLanes = 4;
+inline constexpr uint16_t kPeerVersionWithLevel8 = 7;
 // The lowest version that has this message.
 uint16_t PeerVersionOf(const Message& message);
 // The form of `message` for a peer whose version is lower than that; nullopt: there is none.

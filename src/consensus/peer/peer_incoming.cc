@@ -150,6 +150,12 @@ absl::Status PeerIncoming::OnHello(const Frame& frame) {
                   removed ? RefusalReason::kRemoved : RefusalReason::kNotAllowed,
                   std::string(base::StdView(valid.message())));
   }
+  if (hello.purpose == PeerPurpose::kPeer &&
+      hello.version_max < context_->deps.handler->LowestPeerVersion()) {
+    return refuse(
+        PeerRejection::kWrongVersion, RefusalReason::kWrongVersion,
+        base::StrCat(peer.name, " runs an older release than the cluster now needs; upgrade it"));
+  }
   if (const absl::Status current = context_->deps.handler->ValidateOwnMark(peer, hello.target_mark);
       !current.ok()) {
     return refuse(PeerRejection::kNotAllowed, RefusalReason::kNotAllowed,

@@ -106,6 +106,11 @@ absl::Status PeerOutgoing::OnWelcome(const Frame& frame) {
       !valid.ok()) {
     return reject(PeerRejection::kNotAllowed, base::StdView(valid.message()));
   }
+  if (target_.purpose == PeerPurpose::kPeer &&
+      welcome.version < context_->deps.handler->LowestPeerVersion()) {
+    return reject(PeerRejection::kWrongVersion,
+                  "runs an older release than the cluster now needs; upgrade it");
+  }
   if (const absl::Status current =
           context_->deps.handler->ValidateOwnMark(peer, welcome.dialler_mark);
       !current.ok()) {

@@ -162,6 +162,8 @@ class PeerTransport {
     virtual absl::Status ValidatePeer(const PeerIdentity& /*peer*/, PeerPurpose /*purpose*/) {
       return absl::OkStatus();
     }
+    // A peer with a lower version of the protocol may exchange only calls.
+    virtual uint16_t LowestPeerVersion() { return kPeerVersionMin; }
     // The last mark of the peer's disk that this node has heard.
     virtual DiskMark MarkOf(NodeId /*peer*/) { return {}; }
     // A validated peer tells the last mark that it has heard of this node's disk. An error ends the
