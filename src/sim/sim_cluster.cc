@@ -269,6 +269,10 @@ std::string SimCluster::UnsettledPartition(const cluster::Metadata& metadata,
     if (hosted->replica != nullptr && hosted->replica->went_back()) {
       return machine.name() + " has not rebuilt it";
     }
+    // In a partition without records, the offsets do not show this.
+    if (hosted->replica != nullptr && hosted->replica->awaits_lost_entries()) {
+      return machine.name() + " awaits its lost entries";
+    }
     if (hosted->damaged_log != nullptr) return machine.name() + " has not repaired its log";
     if (hosted->partition != nullptr && hosted->replica->log()->damaged()) {
       return machine.name() + " has not repaired its log, which it uses";
