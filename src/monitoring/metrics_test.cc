@@ -269,6 +269,7 @@ TEST_F(MetricsTest, CountsConnectionsByProtocolAndReasonOfRefusal) {
 TEST_F(MetricsTest, FollowsPolicyAndCertificates) {
   const monitoring::Scrape before = Now();
   EXPECT_EQ(before["cairn_policy_version"], 1);
+  EXPECT_EQ(before[R"(cairn_authorization_info{source="policy_file"})"], 1);
   SetPolicy("p, alice, *, consume, allow\n");
   server_->Reload(Config());
   ExpectGrown(before, "cairn_policy_version", 1);
