@@ -175,7 +175,8 @@ std::vector<absl::StatusOr<MirrorTarget::Range>> MirrorTarget::Ranges(
   const auto views = AskLeaders(client(), topic.name);
   std::vector<absl::StatusOr<Range>> ranges(
       static_cast<size_t>(topic.partition_count),
-      views.ok() ? absl::UnavailableError("the mirror partition has no reachable leader")
+      views.ok() ? absl::UnavailableError(
+                       "the partition's leader cannot be reached at its advertised address")
                  : views.status());
   if (!views.ok()) return ranges;
   for (const v1::DescribeTopicResponse& view : *views) {
