@@ -86,20 +86,20 @@ std::optional<std::string> FindMissingMount(std::string_view path, std::string_v
                                             std::string_view mountinfo) {
   const auto mounts = RowsOf(mountinfo, kMountPointInMountinfo);
   const auto entries = RowsOf(fstab, kMountPointInFstab);
-  // The innermost mount point comes first, and decides.
-  for (auto listed = entries.rbegin(); listed != entries.rend(); ++listed) {
-    const std::string& point = listed->first;
+  std::optional<std::string> missing;
+  // The innermost mount point comes last, and decides.
+  for (const auto& listed : entries) {
+    const std::string& point = listed.first;
     const bool holds_path = path == point || path.starts_with(point + "/");
     if (!point.starts_with('/') || point == "/" || !holds_path) continue;
 
     const auto [first, end] = mounts.equal_range(point);
     const bool is_mounted = std::any_of(first, end, [&](const auto& mount) {
-      return MayMountOntoItself(listed->second) ||
-             !IsMountedOntoItself(point, mount.second, mounts);
+      return MayMountOntoItself(listed.second) || !IsMountedOntoItself(point, mount.second, mounts);
     });
-    return is_mounted ? std::nullopt : std::optional(point);
+    missing = is_mounted ? std::nullopt : std::optional(point);
   }
-  return std::nullopt;
+  return missing;
 }
 
 absl::Status CheckMounted(const std::string& path, const MountFiles& files) {

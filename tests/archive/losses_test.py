@@ -3,6 +3,7 @@ lost or damaged an object."""
 
 import shutil
 import signal
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -176,15 +177,17 @@ class LossesTest(unittest.TestCase):
         self.write("events", "restored")
         self.cluster.run("restore", "--from", self.url, "--topic", "events", "--as", "linked")
         self.write("linked", "own")
+        self.cluster.run("topic", "delete", "events", "--yes")  # it would upload its record again
         self.cluster.nodes[0].stop(signal.SIGTERM)
-        for folder in list(self.store.glob("*/*/events~*")):
+        for folder in list(self.store.glob("*/*/events~*/")):
             shutil.rmtree(folder)
         self.cluster.start_all()
 
         self.assertEqual(self.cluster.run_until_ok("consume", "linked", "--from", "1"), "own\n")
         self.cluster.fails("consume", "linked", saying="missing from the archive")
         self.cluster.fails("restore", "--from", self.url, "--topic", "linked", "--as", "copy", "--copy", saying="lost")
-        self.cluster.run("archive", "accept", "linked", "--archive-url", self.url)
+        accept = [CAIRN, "archive", "accept", "linked", "--archive-url", self.url]
+        subprocess.run(accept, check=True, capture_output=True, env=self.cluster.lab.environment)
         self.assertEqual(self.cluster.run_until_ok("consume", "linked"), "own\n")
 
     def test_a_restore_in_place_reports_a_hole(self):
