@@ -270,7 +270,8 @@ std::string SimCluster::UnsettledPartition(const cluster::Metadata& metadata,
       return machine.name() + " has not rebuilt it";
     }
     // In a partition without records, the offsets do not show this.
-    if (hosted->replica != nullptr && hosted->replica->awaits_lost_entries()) {
+    if (hosted->replica != nullptr &&
+        (hosted->replica->awaits_lost_entries() || hosted->replica->awaits_forgotten_entries())) {
       return machine.name() + " awaits its lost entries";
     }
     if (hosted->damaged_log != nullptr) return machine.name() + " has not repaired its log";
