@@ -53,10 +53,7 @@ ChainStart CombineMarkers(const std::vector<ListedChain::Part>& parts,
   // A restored partition needs no object after its link.
   if (first == ListedChain::kNoEnd && parts.size() > 1) first = parts[1].end;
   if (first <= start.offset) return start;
-  // Retention never empties a folder, so a linked one without objects is lost, even without a
-  // marker.
-  const bool is_origin_empty = holder > 0 && first >= parts[holder].end;
-  if (start.is_marked || is_origin_empty) {
+  if (start.is_marked) {
     start.lost_until = first;
   } else if (first != ListedChain::kNoEnd) {
     start.offset = first;
