@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
+#include "base/node_text.h"
 #include "base/strings.h"
 #include "base/types.h"
 
