@@ -53,7 +53,9 @@ ChainStart CombineMarkers(const std::vector<ListedChain::Part>& parts,
   // A restored partition needs no object after its link.
   if (first == ListedChain::kNoEnd && parts.size() > 1) first = parts[1].end;
   if (first <= start.offset) return start;
-  if (start.is_marked) {
+  // Retention moves the marker of a restored partition before it empties the linked folder.
+  const bool is_origin_empty = holder > 0 && first >= parts[holder].end;
+  if (start.is_marked || is_origin_empty) {
     start.lost_until = first;
   } else if (first != ListedChain::kNoEnd) {
     start.offset = first;

@@ -25,6 +25,14 @@ void ChainVerifier::TakeEmptyChain(const StartMarker& marker) {
                                          " on are missing, and retention did not remove them"));
 }
 
+void ChainVerifier::TakeLostOrigin(Offset from, Offset end) {
+  VerifiedChain& chain = chains_.back();
+  chain.missing_from = from;
+  chain.first = end;
+  Find(chain.place.folder, base::StrCat("the restored records from offset ", from.value(), " to ",
+                                        end.value() - 1, " are missing with their folder"));
+}
+
 void ChainVerifier::TakeStart(const StartMarker& marker) {
   Offset& start = starts_[marker.chain_folder];
   start = std::max(start, marker.start);

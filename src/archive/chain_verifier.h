@@ -46,6 +46,9 @@ class ChainVerifier {
   // Adds a chain that has a start marker, but no objects.
   void TakeEmptyChain(const StartMarker& marker);
 
+  // The last chain begins with a link, whose records from `from` to `end` are missing.
+  void TakeLostOrigin(Offset from, Offset end);
+
   // Adds a finding of the caller.
   void Find(const std::string& name, std::string_view what);
   // Adds the error of reading an object. It is a finding only if it proves that the object is

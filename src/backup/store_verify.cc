@@ -20,6 +20,7 @@
 #include "backup/snapshot_objects.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "broker/chain_cut.h"
 #include "env/waiting.h"
 
 namespace cairn::backup {
@@ -73,7 +74,7 @@ class StoreVerification {
     const bool is_snapshot = (topic_.empty() && ParseSnapshotName(name)) || IsSchemasObject(name);
     if (deep_ && is_snapshot) VerifySnapshot(name);
     // The cluster has a few other objects beside the chains.
-    if (name.find(archive::kChainsFolder) != std::string::npos && IsOfTopic(name, topic_))
+    if (name.contains(archive::kChainsFolder) && IsOfTopic(name, topic_))
       in_chains_.push_back(object);
   }
 
@@ -140,7 +141,19 @@ class StoreVerification {
       const bool has_expired = absl::IsNotFound(tails[i].status()) && first && *first < start;
       if (!has_expired) verifier_.Take(objects[i], tails[i]);
     }
+    if (oldest && tails.front().ok() && tails.front()->summary.is_link())
+      VerifyOrigin(folder, tails.front()->summary.end.offset);
     return absl::OkStatus();
+  }
+
+  // A folder without objects and markers is in no listing, so only its link shows the loss.
+  void VerifyOrigin(const std::string& folder, Offset link_end) {
+    const auto head = env::Await<absl::StatusOr<archive::ListedChain>>(
+        [&](auto done) { archive::ListChainHead(store_, folder, std::move(done)); });
+    const auto start = head.ok() ? broker::ReadChainStart(store_, *head) : head.status();
+    if (absl::IsNotFound(start.status())) return;  // retention has just deleted the link
+    if (!start.ok()) return verifier_.NoteError(folder, start.status());
+    if (start->lost_until >= link_end) verifier_.TakeLostOrigin(start->offset, link_end);
   }
 
   // Early releases wrote no markers. A lifecycle rule deletes them, but also the cluster's file.
@@ -188,7 +201,7 @@ class StoreVerification {
       return absl::OkStatus();
 
     CAIRN_ASSIGN_OR_RETURN(const auto present, env::ListObjects(store_, promised, ""));
-    if (follows_base ? std::ranges::count(present, promised, &env::ObjectInfo::name) > 0
+    if (follows_base ? std::ranges::contains(present, promised, &env::ObjectInfo::name)
                      : !present.empty()) {
       return absl::OkStatus();
     }

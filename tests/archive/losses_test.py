@@ -171,6 +171,25 @@ class LossesTest(unittest.TestCase):
         found = set(self.store.glob("*/topics/events~*/0/*")) | set(self.store.glob("*/starts/events~*/0/*"))
         self.assertEqual(found, objects)
 
+    def test_the_loss_of_the_folder_of_a_restored_topic_is_no_expiry(self):
+        self.cluster.run("topic", "create", "events")
+        self.write("events", "restored")
+        self.cluster.run("restore", "--from", self.url, "--topic", "events", "--as", "linked")
+        self.write("linked", "own")
+        self.cluster.run("topic", "delete", "events", "--yes")  # it would upload its record again
+        self.cluster.nodes[0].stop(signal.SIGTERM)
+        for folder in list(self.store.glob("*/*/events~*/")):
+            shutil.rmtree(folder)
+        self.cluster.start_all()
+
+        self.assertEqual(self.cluster.run_until_ok("consume", "linked", "--from", "1"), "own\n")
+        self.cluster.fails("consume", "linked", saying="missing from the archive")
+        self.cluster.fails("restore", "--from", self.url, "--topic", "linked", "--as", "copy", "--copy", saying="lost")
+        for verb, saying in (("verify", "missing with their folder"), ("accept", "offset 1"), ("verify", "is intact")):
+            command = [CAIRN, "archive", verb, "linked", "--archive-url", self.url]
+            self.cluster.lab.start(verb, command).await_output(saying)
+        self.assertEqual(self.cluster.run_until_ok("consume", "linked"), "own\n")
+
     def test_a_restore_in_place_reports_a_hole(self):
         self.cluster.run("topic", "create", "events")
         for text in ("first", "second", "third"):
