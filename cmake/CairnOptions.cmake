@@ -16,7 +16,9 @@ option(CAIRN_UNITY "Compile the files of a target in batches: a build of everyth
 option(CAIRN_PCH "Use precompiled headers (needs clang, and a build without optimization)" OFF)
 set(CAIRN_SANITIZE "" CACHE STRING "Sanitizers to build with, as in -fsanitize= (address,undefined | thread)")
 
-set(CMAKE_CXX_STANDARD 20)
+include(CairnCompiler)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
@@ -69,11 +71,9 @@ add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Wcast-
 add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
 # Designated initialisers that leave members to their defaults are the way options are written here.
 add_compile_options(-Wno-missing-field-initializers)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-  # False alarms at -O3 on "literal" + std::string (GCC bug 105651, fixed in 13).
-  add_compile_options(-Wno-restrict)
-endif()
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 14)
+# Debian's Abseil includes <ciso646>, which has a #warning.
+add_compile_options(-Wno-cpp)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # False alarms at -O3, on the members of a std::variant that it does not hold, and within <charconv>.
   add_compile_options(-Wno-error=maybe-uninitialized -Wno-error=array-bounds)
 endif()
@@ -87,10 +87,6 @@ endif()
 if(CMAKE_CXX_COMPILER_ID MATCHES Clang)
   add_compile_options(-Wthread-safety)
 endif()
-if(CMAKE_CXX_COMPILER_ID MATCHES Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 19)
-  # They report a deprecated function within std::stable_sort of libstdc++ 12. GCC and clang 14 keep this warning.
-  add_compile_options(-Wno-deprecated-declarations)
-endif()
 if(CAIRN_SANITIZE)
   add_compile_options(-fsanitize=${CAIRN_SANITIZE} -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${CAIRN_SANITIZE})
@@ -101,11 +97,6 @@ if(CAIRN_SANITIZE)
     add_compile_options(-Wno-maybe-uninitialized)
   endif()
 else()
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-    # False alarms with optimisation, on moved variants: members of alternatives that are not there (GCC bug 80635 and its
-    # kin), and on maps in aggregates.
-    add_compile_options($<$<CONFIG:Release,RelWithDebInfo>:-Wno-maybe-uninitialized>)
-  endif()
   add_compile_options(-fstack-protector-strong)
   add_compile_options($<$<CONFIG:Release,RelWithDebInfo>:-D_FORTIFY_SOURCE=2>)
   add_link_options(-Wl,-z,relro,-z,now)

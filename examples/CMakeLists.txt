@@ -5,7 +5,7 @@
 # or CMake fetches cairn's repository and builds the library as a part of this project:
 #
 #   cmake -S examples -B build/examples -DCAIRN_REPOSITORY=URL
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(cairn_examples LANGUAGES CXX)
 
 set(CAIRN_REPOSITORY "" CACHE STRING "Git URL of cairn; empty: use the installed library")

@@ -8,6 +8,10 @@ cd "$root"
 # Compilers' paths stay relative to the tree, so that ccache serves every checkout from one cache.
 export CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1
 
+# scripts/install-toolchain puts there what the system lacks.
+toolchain=${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/cairn/toolchain
+[[ :$PATH: == *:$toolchain/bin:* ]] || PATH=$toolchain/bin:$PATH
+
 say() { printf '%s\n' "$*"; }
 die() {
   printf '%s: %s\n' "$(basename "$0")" "$*" >&2

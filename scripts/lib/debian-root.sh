@@ -24,6 +24,8 @@ make_debian_root() {
     chroot "$folder" /usr/sbin/update-ca-certificates >/dev/null
   fi
   cp /etc/resolv.conf /etc/hosts "$folder/etc/"
+  # For scripts/install-toolchain.
+  if command -v micromamba >/dev/null; then cp "$(command -v micromamba)" "$folder/usr/local/bin/"; fi
 }
 
 # run_in_debian_root FOLDER [SOURCE TARGET]... -- COMMAND... — runs COMMAND with FOLDER as its root directory, and with

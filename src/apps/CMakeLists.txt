@@ -57,6 +57,9 @@ add_custom_target(cairn_docs ALL DEPENDS ${docs_dir}/cairn.1)
 
 include(GNUInstallDirs)
 install(TARGETS cairn RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+# A server has no compiler, and its own C++ runtime may be older.
+set_target_properties(cairn PROPERTIES INSTALL_RPATH $ORIGIN/../lib/cairn)
+install(FILES ${CAIRN_LIBSTDCXX} DESTINATION lib/cairn RENAME libstdc++.so.6)
 install(FILES ${docs_dir}/cairn.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(FILES ${docs_dir}/cairn.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions
   RENAME cairn)

@@ -1,7 +1,6 @@
 cairn_layer(base EXCEPTIONS
   SOURCES check.cc crc32c.cc crc32c_combine.cc debug_check.cc error_info.cc escaped_name.cc json_bytes.cc malloc_tuning.cc nearest_name.cc offset_spans.cc outcome.cc printable.cc memory_pool.cc pool_shares.cc quantity.cc response_room.cc shared_pool.cc shown_url.cc text_encoding.cc trace_context.cc uninitialized.cc uuid.cc
   DEPENDS absl::status absl::statusor absl::strings absl::cord absl::symbolize PkgConfig::isal)
-set_source_files_properties(uninitialized.cc PROPERTIES COMPILE_OPTIONS -std=c++2b SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 # A library of its own, because a build of the client alone has no nlohmann/json.
 if(NOT CAIRN_CLIENT_ONLY)
   cairn_layer(json EXCEPTIONS SOURCES json.cc DEPENDS nlohmann_json::nlohmann_json)

@@ -31,8 +31,8 @@ END
 }
 
 # build_image FOLDER [PODMAN_OPTION...] — packaging/Containerfile as the image `cairn`. The image below it,
-# debian:bookworm-slim, is made by debootstrap, with this machine's package sources. The build uses this machine's
-# compiler cache.
+# debian:bookworm-slim, is made by debootstrap, with this machine's package sources. This machine's micromamba
+# stands in for that image. The build uses this machine's compiler cache.
 build_image() {
   local cache=()
   [[ ! -d $(ccache -k cache_dir 2>/dev/null) ]] || cache=(--volume "$(ccache -k cache_dir):/root/.cache/ccache")
@@ -41,6 +41,8 @@ build_image() {
   make_debian_root bookworm "$1/debian"
   tar --directory "$1/debian" --create . | podman import --quiet - docker.io/library/debian:bookworm-slim >/dev/null
   rm -rf "$1/debian"
+  tar --directory "$(dirname "$(command -v micromamba)")" --create --dereference --transform 's|^|bin/|' micromamba |
+    podman import --quiet - docker.io/mambaorg/micromamba:2 >/dev/null
   podman build --isolation chroot --network host --layers=false "${cache[@]}" "${@:2}" --format docker \
     --file packaging/Containerfile --tag cairn . \
     >"$1/log" 2>&1 || { cat "$1/log" >&2 && die "the image cannot be built"; }
