@@ -15,7 +15,7 @@ void PutNameNote(env::ObjectStore& store, const std::string& folder, const std::
       // A note that remains is harmless: readers ask for the one that they need.
       if (note.name != name) store.Delete(note.name, [](const absl::Status& /*status*/) {});
     }
-    if (std::ranges::count(*notes, name, &env::ObjectInfo::name) > 0) return then(absl::OkStatus());
+    if (std::ranges::contains(*notes, name, &env::ObjectInfo::name)) return then(absl::OkStatus());
 
     store.Put(name, {}, env::PutMode::kCreate,
               [put_done = std::move(then)](const absl::StatusOr<env::PutResult>& put) mutable {

@@ -114,7 +114,7 @@ absl::StatusOr<std::unique_ptr<env::ObjectStore>> OpenStore(const StoreSettings&
     return std::make_unique<env::DirectoryStore>(std::string(rest), *dependencies.executor,
                                                  *dependencies.random);
   }
-  if (rest.find('?') != std::string_view::npos) {
+  if (rest.contains('?')) {
     return absl::InvalidArgumentError(
         "the store's URL must have no query; a SAS token belongs in AZURE_STORAGE_SAS_TOKEN");
   }

@@ -202,7 +202,7 @@ absl::StatusOr<ChainPlan> PlanObjects(env::ObjectStore& store, const archive::Li
       }
     }
     if (summary.is_skip() &&
-        std::ranges::find(later, summary.end.offset, &archive::ChainBase::end) != later.end()) {
+        std::ranges::contains(later, summary.end.offset, &archive::ChainBase::end)) {
       // The records between the previous copy and that base were never copied.
       if (!until_ms || *until_ms <= covered_ms) return plan;
       return CompactedBeforeCopy(folder, later.front().as_of_ms);

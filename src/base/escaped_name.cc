@@ -14,7 +14,7 @@ bool NeedsNameEscape(size_t byte) { return byte == 0 || byte >= 0x80; }
 
 std::string EscapeName(std::string_view bytes) {
   if (bytes.empty()) return std::string(kNameEscape);
-  if (IsUtf8(bytes) && bytes.find('\0') == std::string_view::npos && UnescapeName(bytes) == bytes) {
+  if (IsUtf8(bytes) && !bytes.contains('\0') && UnescapeName(bytes) == bytes) {
     return std::string(bytes);
   }
   std::string text;

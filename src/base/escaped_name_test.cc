@@ -21,7 +21,7 @@ TEST(EscapedNameTest, EveryNameHasATextOfItsOwn) {
   for (const std::string& name : {std::string("caf\xe9"), std::string("caf\uFFFDe9"), std::string(),
                                   std::string("\uFFFD"), std::string("a\0b", 3)}) {
     const std::string text = EscapeName(name);
-    EXPECT_TRUE(IsUtf8(text) && !text.empty() && text.find('\0') == std::string::npos) << text;
+    EXPECT_TRUE(IsUtf8(text) && !text.empty() && !text.contains('\0')) << text;
     EXPECT_EQ(UnescapeName(text), name);
   }
 }

@@ -39,7 +39,7 @@ class QuantityReader {
       : text_(Trim(text)), rest_(text_), unit_(unit) {}
 
   absl::StatusOr<Quantity> Read(ReleasedForms released) {
-    if (text_.find(',') != std::string_view::npos) {
+    if (text_.contains(',')) {
       return Ambiguous("a comma may separate thousands or decimals; write 1500 or 1.5");
     }
     per_second_ = counts_bytes() && (rest_.ends_with("/s") || rest_.ends_with("/S"));

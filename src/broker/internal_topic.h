@@ -29,7 +29,7 @@ inline constexpr InternalTopic kTransactionsTopic{"__transactions", 16, "transac
 inline constexpr std::array kInternalTopics = {kGroupsTopic, kTransactionsTopic};
 
 inline bool IsInternalName(std::string_view name) {
-  return std::ranges::count(kInternalTopics, name, &InternalTopic::name) > 0;
+  return std::ranges::contains(kInternalTopics, name, &InternalTopic::name);
 }
 // What the internal topic of this name stores.
 inline std::string_view InternalContent(std::string_view name) {

@@ -55,7 +55,7 @@ std::string WithSchemaIdGap(const KeptSettings& configs, int64_t now_ms) {
   constexpr size_t kMaxLabels = 100;  // The labels must fit into one config.
   std::vector<std::string_view> labels = base::ItemsOf(ConfigText(configs, kSchemaGapsConfig), ",");
   std::string label = base::StrCat(now_ms);
-  while (std::ranges::count(labels, label) > 0) {
+  while (std::ranges::contains(labels, label)) {
     ++now_ms;
     label = base::StrCat(now_ms);
   }

@@ -126,7 +126,7 @@ std::optional<Refusal> CheckKept(const KeptConfig& config, std::string_view text
   }
 
   const auto allowed = base::ItemsOf(config.allowed, ",");
-  if (allowed.empty() || std::ranges::find(allowed, text) != allowed.end()) return std::nullopt;
+  if (allowed.empty() || std::ranges::contains(allowed, text)) return std::nullopt;
   return InvalidConfig(base::StrCat(config.name, " can be ", base::JoinItems(allowed, ", "),
                                     ", not \"", text, "\""));
 }

@@ -244,7 +244,7 @@ std::optional<Refusal> TopicConfigChange::EditList(std::string_view name, std::s
   for (const std::string_view item : ItemsOf(values)) {
     if (edit == ListEdit::kSubtract) {
       std::erase(items, item);
-    } else if (std::ranges::find(items, item) == items.end()) {
+    } else if (!std::ranges::contains(items, item)) {
       items.push_back(item);
     }
   }

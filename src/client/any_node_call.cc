@@ -30,11 +30,9 @@ constexpr auto kQuietWait = std::chrono::seconds(1);
 bool MayBeStarting(const absl::Status& status) {
   const std::string_view why = base::StdView(status.message());
   const bool never_sent =
-      why.find("failed to connect to all addresses") != std::string_view::npos ||
-      why.find("DNS resolution failed") != std::string_view::npos;
+      why.contains("failed to connect to all addresses") || why.contains("DNS resolution failed");
   // "tcp handshaker shutdown" is none: the node has accepted the connection and says nothing yet.
-  const bool refused_tls = why.find("andshake failed") != std::string_view::npos ||
-                           why.find("andshake read failed") != std::string_view::npos;
+  const bool refused_tls = why.contains("andshake failed") || why.contains("andshake read failed");
   return never_sent && !refused_tls;
 }
 

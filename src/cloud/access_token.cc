@@ -61,7 +61,7 @@ FetchedToken AskForToken(env::HttpClient::Options options, env::HttpRequest requ
 
 absl::StatusOr<std::string> CloudSettings::CheckUrl(std::string url,
                                                     const std::string& what) const {
-  if (url.find("://") == std::string::npos || url.find('?') != std::string::npos)
+  if (!url.contains("://") || url.contains('?'))
     return absl::InvalidArgumentError(what + " must be https://HOST[:PORT][/PATH]");
   if (!insecure && !IsProtected(url))
     return absl::InvalidArgumentError(what + " is not encrypted; use https://");

@@ -74,7 +74,7 @@ std::string PrintableText(std::string_view text) {
 }
 
 absl::StatusOr<ListAnswer> ParseList(std::string_view xml) {
-  if (xml.find("<ListBucketResult") == std::string_view::npos) {
+  if (!xml.contains("<ListBucketResult")) {
     return absl::InternalError("the store returned an invalid listing");
   }
   ListAnswer answer;
@@ -87,10 +87,10 @@ absl::StatusOr<ListAnswer> ParseList(std::string_view xml) {
 }
 
 absl::StatusOr<ListAnswer> ParseBlobList(std::string_view xml) {
-  if (xml.find("</EnumerationResults>") == std::string_view::npos) {
+  if (!xml.contains("</EnumerationResults>")) {
     return absl::InternalError("the store returned an invalid listing");
   }
-  if (xml.find("<ResourceType>") != std::string_view::npos) {
+  if (xml.contains("<ResourceType>")) {
     return absl::UnimplementedError(
         "the storage account has a hierarchical namespace (Data Lake Storage), which lists in "
         "another order; use an account without one");

@@ -20,11 +20,10 @@ bool UsesDualStack(const AwsEnvironment& environment, const Profile& profile) {
 
 std::string WithBucketInHost(std::string endpoint) {
   const std::string_view host = HostOf(endpoint);
-  const bool is_address = host.find(':') != std::string_view::npos ||
-                          host.find_first_not_of("0123456789.") == std::string_view::npos;
+  const bool is_address =
+      host.contains(':') || host.find_first_not_of("0123456789.") == std::string_view::npos;
   const size_t scheme = endpoint.find("://");
-  if (!is_address && scheme != std::string::npos &&
-      endpoint.find(kBucketPlace) == std::string::npos) {
+  if (!is_address && scheme != std::string::npos && !endpoint.contains(kBucketPlace)) {
     endpoint.insert(scheme + 3, base::StrCat(kBucketPlace, "."));
   }
   return endpoint;
@@ -35,7 +34,7 @@ std::string WithBucketInHost(std::string endpoint) {
 absl::StatusOr<std::string> S3Endpoint(const AwsEnvironment& environment, const Profile& profile,
                                        std::string_view region, std::string_view bucket) {
   const std::string style = profile.Get("s3.addressing_style");
-  const bool fits_host = bucket.find('.') == std::string_view::npos;
+  const bool fits_host = !bucket.contains('.');
   if (const std::string configured = environment.Endpoint("s3", profile); !configured.empty()) {
     return style == "virtual" && fits_host ? WithBucketInHost(configured) : configured;
   }

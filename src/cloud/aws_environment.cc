@@ -42,7 +42,7 @@ absl::StatusOr<ProfileFile> AwsEnvironment::ReadSections(const char* variable,
     if (path.starts_with(start)) path.replace(0, start.size() - 1, home);
   }
   const absl::StatusOr<std::string> text = ReadFile(path);
-  if (absl::IsNotFound(text.status()) && path.find('$') != std::string::npos) {
+  if (absl::IsNotFound(text.status()) && path.contains('$')) {
     return absl::InvalidArgumentError(
         base::StrCat(variable, " is '", path, "', but cairn expands only a leading $HOME"));
   }

@@ -27,7 +27,7 @@ std::string BucketUrl(std::string_view endpoint, std::string_view region, std::s
   if (endpoint.empty()) {
     const std::string host = base::StrCat("s3.", region, ".", DomainOf(region));
     // Amazon's certificates are for *.s3.REGION…: the star stands for a name without dots.
-    if (bucket.find('.') != std::string_view::npos) {
+    if (bucket.contains('.')) {
       return base::StrCat("https://", host, "/", bucket, "/");
     }
     return base::StrCat("https://", bucket, ".", host, "/");

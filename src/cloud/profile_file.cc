@@ -50,8 +50,7 @@ absl::StatusOr<ProfileFile> ParseProfileFile(std::string_view file, std::string_
     return absl::InvalidArgumentError(base::StrCat(file_name, " ", why...));
   };
   if (file.starts_with("\xEF\xBB\xBF")) file.remove_prefix(3);
-  if (file.find('\0') != std::string_view::npos)
-    return unfit("is not UTF-8 text; save it as UTF-8");
+  if (file.contains('\0')) return unfit("is not UTF-8 text; save it as UTF-8");
   ProfileFile sections;
   ProfileSection* here = nullptr;
   std::string group;

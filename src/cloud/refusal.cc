@@ -10,7 +10,7 @@ using absl::StatusCode;
 
 template <size_t N>
 bool IsOneOf(std::string_view code, const std::array<std::string_view, N>& codes) {
-  return std::ranges::find(codes, code) != codes.end();
+  return std::ranges::contains(codes, code);
 }
 
 // They pass whatever the status is: 400 RequestTimeout is common where a network is slow.

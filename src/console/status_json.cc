@@ -196,7 +196,7 @@ class StatusWriter {
         if (sources_.report.ok() && state.under_replicated()) ++rows.under_replicated;
         for (const v1::PartitionMember& member : state.members()) {
           rows.lag_entries = std::max(rows.lag_entries, member.lag_entries());
-          const bool is_moving_away = std::ranges::count(state.replicas(), member.node()) == 0;
+          const bool is_moving_away = !std::ranges::contains(state.replicas(), member.node());
           if (is_moving_away) ++holds[member.node()];
         }
       }

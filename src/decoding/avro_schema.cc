@@ -442,8 +442,8 @@ absl::Status AvroReader::ReadUnion(const AvroType& type) {
 
   NoteBranch(branch);
   // A bare number is read as a double, for which the shortest form of a float is another number.
-  const bool widens = branch.kind == Kind::kFloat &&
-                      std::ranges::count(type.of, Kind::kDouble, &AvroType::kind) > 0;
+  const bool widens =
+      branch.kind == Kind::kFloat && std::ranges::contains(type.of, Kind::kDouble, &AvroType::kind);
   return widens ? WriteReal<float, double>(bytes_, out_) : Read(branch);
 }
 

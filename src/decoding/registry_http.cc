@@ -35,7 +35,7 @@ absl::StatusOr<std::string> RegistryAuthorization(const RegistryOptions& options
       std::ranges::any_of(line, [](char letter) { return static_cast<uint8_t>(letter) < ' '; })) {
     return invalid("expected one line, with USER:PASSWORD or a bearer token");
   }
-  if (line.find(':') == std::string_view::npos) return base::StrCat("Bearer ", line);
+  if (!line.contains(':')) return base::StrCat("Bearer ", line);
   return base::StrCat("Basic ", absl::Base64Escape(base::AbslView(line)));
 }
 
@@ -49,7 +49,7 @@ absl::Status CheckRegistryOptions(const RegistryOptions& options) {
         "--schema-registry-url");
   }
   // The URL is not repeated, because it may contain a password.
-  if (options.url.find('@') != std::string::npos) {
+  if (options.url.contains('@')) {
     return absl::InvalidArgumentError(
         "--schema-registry-url must not contain credentials; use "
         "--schema-registry-credentials-file");

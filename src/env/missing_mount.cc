@@ -68,9 +68,8 @@ bool IsMountedOntoItself(const std::string& point, const Row& mount,
 
 // A bind mount or a subvolume may be meant to show the directory that is already there.
 bool MayMountOntoItself(const Row& listed) {
-  return std::any_of(listed.begin() + kMountPointInFstab + 1, listed.end(), [](const auto& field) {
-    return field == "btrfs" || field.find("bind") != std::string::npos;
-  });
+  return std::any_of(listed.begin() + kMountPointInFstab + 1, listed.end(),
+                     [](const auto& field) { return field == "btrfs" || field.contains("bind"); });
 }
 
 std::string TextOf(const std::string& file) {

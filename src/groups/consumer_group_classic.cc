@@ -32,7 +32,7 @@ Places PlacesByName(const std::vector<kafka::TopicPartitions>& topics,
 }
 
 bool OffersProtocol(const std::vector<GroupProtocol>& protocols, const std::string& name) {
-  return std::ranges::find(protocols, name, &GroupProtocol::name) != protocols.end();
+  return std::ranges::contains(protocols, name, &GroupProtocol::name);
 }
 
 }  // namespace

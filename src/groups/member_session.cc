@@ -50,7 +50,7 @@ bool HasPendingOffset(const OffsetsAnswer& answer,
            const auto topic =
                std::ranges::find(assigned, one.topic, &kafka::TopicPartitions::topic);
            return topic != assigned.end() &&
-                  std::ranges::count(topic->partitions, one.partition) > 0;
+                  std::ranges::contains(topic->partitions, one.partition);
          });
 }
 

@@ -27,7 +27,7 @@ std::optional<SyncRequest> WithoutHeldTopics(const SyncRequest& request,
                                              std::string_view assignor,
                                              const TopicCatalog& catalog) {
   if (protocol_type != kafka::kConsumerProtocol ||
-      std::ranges::count(kStockAssignors, assignor) == 0) {
+      !std::ranges::contains(kStockAssignors, assignor)) {
     return std::nullopt;
   }
 

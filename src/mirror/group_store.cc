@@ -62,7 +62,7 @@ absl::StatusOr<GroupOffsets> StartOffsetsOf(
 
 bool IsQueueSetting(std::string_view name) {
   return !name.starts_with("consumer.") && !name.starts_with("streams.") &&
-         std::ranges::count(cluster::kGroupSettings, name, &cluster::GroupSetting::name) > 0;
+         std::ranges::contains(cluster::kGroupSettings, name, &cluster::GroupSetting::name);
 }
 
 // For the group, or for its brokers. Some Kafka versions call a broker's value the default.

@@ -281,7 +281,7 @@ absl::StatusOr<bool> HasReadOnlyTopics(const Context& context,
   CAIRN_ASSIGN_OR_RETURN(const auto topics, context.target.ListTopics());
   return std::ranges::any_of(topics, [&except](const broker::TopicInfo& topic) {
     return topic.settings.mirror.is_read_only() &&
-           std::ranges::count(except, topic.name, &broker::TopicInfo::name) == 0;
+           !std::ranges::contains(except, topic.name, &broker::TopicInfo::name);
   });
 }
 

@@ -67,7 +67,7 @@ absl::StatusOr<std::vector<broker::TopicInfo>> FindRemainingTopics(
     return !topic.settings.mirror ||
            topic.settings.mirror->source_cluster_id !=
                topics.front().settings.mirror->source_cluster_id ||
-           std::ranges::count(topics, topic.name, &broker::TopicInfo::name) > 0;
+           std::ranges::contains(topics, topic.name, &broker::TopicInfo::name);
   });
   return remaining;
 }

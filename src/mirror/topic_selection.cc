@@ -54,7 +54,7 @@ absl::StatusOr<std::vector<broker::TopicInfo>> FindMirrorTopics(const client::Mi
                            base::reason::kUnknownTopic);
   };
   for (const std::string& name : selection.names()) {
-    if (std::ranges::count(topics, name, &broker::TopicInfo::name) == 0) return not_found(name);
+    if (!std::ranges::contains(topics, name, &broker::TopicInfo::name)) return not_found(name);
   }
   if (topics.empty()) return not_found("that matches");
   std::ranges::sort(topics, {}, &broker::TopicInfo::name);
@@ -69,7 +69,7 @@ bool MergesSchemas(const TopicSelection& selection, const std::vector<broker::To
     return topic.settings.mirror && topic.settings.mirror->epoch > broker::TopicMirror::kFirstEpoch;
   };
   return selection.Matches(broker::kSchemasTopic) &&
-         std::ranges::count(selection.names(), broker::kSchemasTopic) == 0 &&
+         !std::ranges::contains(selection.names(), broker::kSchemasTopic) &&
          std::ranges::any_of(local, is_registry) && std::ranges::none_of(local, is_adopted);
 }
 

@@ -86,7 +86,7 @@ absl::StatusOr<Issuer> ReadIssuer(const YAML::Node& node, std::string_view file)
 // Returns "" if `issuer` is complete and can follow `earlier`.
 std::string FaultOf(const Issuer& issuer, const std::vector<Issuer>& earlier) {
   if (issuer.issuer.empty() || issuer.audiences.empty() ||
-      std::ranges::count(issuer.audiences, "") > 0 || issuer.subject_claim.empty()) {
+      std::ranges::contains(issuer.audiences, "") || issuer.subject_claim.empty()) {
     return "issuer, audience and subject_claim must not be empty";
   }
   if (issuer.require_groups && issuer.groups_claim.empty()) {

@@ -132,7 +132,7 @@ absl::StatusOr<Jwt> Jwt::Parse(std::string text) {
     return IdentityError("the token is not a signed JWT");
   }
   std::string algorithm = TextAt(header, "alg");
-  if (std::ranges::count(kAlgorithms, algorithm) == 0) {
+  if (!std::ranges::contains(kAlgorithms, algorithm)) {
     return IdentityError("the token is not signed with an RS, PS or ES algorithm");
   }
   if (header.contains("crit")) return IdentityError("the token has an unknown critical header");
@@ -226,7 +226,7 @@ void KeySet::Replace(const KeySet& old) {
   for (const auto& known : old.keys_) {
     const auto same = std::ranges::find_if(keys_, [&](const auto& key) {
       return key->id == known->id && key->algorithm == known->algorithm &&
-             key->parameters == known->parameters && std::ranges::count(old.keys_, key) == 0;
+             key->parameters == known->parameters && !std::ranges::contains(old.keys_, key);
     });
     if (same == keys_.end()) {
       known->withdrawn = true;

@@ -125,7 +125,7 @@ ExportFailure FailureOfGrpc(int code, const std::string& details) {
 
 std::optional<ExportFailure> FailureOfHttp(std::string_view logged) {
   // No connection, or one that broke or fell silent.
-  if (logged.find("Session state:") != std::string_view::npos) return ExportFailure{true, {}};
+  if (logged.contains("Session state:")) return ExportFailure{true, {}};
   const auto status = NumberAfter(logged, "Status:");
   if (!status) return std::nullopt;
   ExportFailure failure{.temporary =

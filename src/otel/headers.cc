@@ -18,8 +18,7 @@ constexpr auto kGrpcHeaders =
 bool IsHeaderName(std::string_view name, bool is_for_grpc) {
   const std::string_view others = is_for_grpc ? "-_." : "-_.!#$%&'*+^`|~";
   return !name.empty() && std::ranges::all_of(name, [others](char one) {
-    return absl::ascii_isalnum(static_cast<unsigned char>(one)) ||
-           others.find(one) != std::string_view::npos;
+    return absl::ascii_isalnum(static_cast<unsigned char>(one)) || others.contains(one);
   });
 }
 
@@ -43,7 +42,7 @@ bool IsHeaderValue(std::string_view value, bool is_for_grpc) {
 std::string_view HeaderProblem(std::string_view name, std::string_view value, bool is_for_grpc) {
   if (!IsHeaderName(name, is_for_grpc)) return "is not NAME=VALUE with a valid name";
   if (is_for_grpc) {
-    const bool is_own = std::ranges::find(kGrpcHeaders, name) != kGrpcHeaders.end();
+    const bool is_own = std::ranges::contains(kGrpcHeaders, name);
     if (is_own || name.starts_with("grpc-")) return "has a name that gRPC reserves";
     const bool is_binary = name.ends_with("-bin") && name != "-bin";
     if (is_binary) return "";

@@ -23,8 +23,7 @@ absl::StatusOr<std::vector<RackNetwork>> ParseRackNetworks(std::span<const std::
 }
 
 std::string_view ZoneTraffic::NameOf(std::string_view address, std::string_view rack) const {
-  const bool has_network =
-      std::ranges::find(networks_, rack, &RackNetwork::rack) != networks_.end();
+  const bool has_network = std::ranges::contains(networks_, rack, &RackNetwork::rack);
   if (!rack.empty() && (has_network || is_node_rack_(rack))) return rack;
 
   const auto parsed = env::ParseHostPort(address);

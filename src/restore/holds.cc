@@ -50,7 +50,7 @@ void Holds::WarnOfNoHold(std::string_view why) {
   if (choice_.offsets == RestoreChoice::Offsets::kNone) return;
   std::string line =
       base::StrCat("running consumers may read records before their offsets are restored: ", why);
-  if (std::ranges::count(work_.warnings, line) == 0) work_.warnings.push_back(std::move(line));
+  if (!std::ranges::contains(work_.warnings, line)) work_.warnings.push_back(std::move(line));
 }
 
 absl::Status Holds::Begin(TopicWork& topic, const NewTopic& wanted,

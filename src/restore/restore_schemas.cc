@@ -364,7 +364,7 @@ class SchemaRestore {
   }
 
   void WarnOnce(std::string warning) {
-    if (std::ranges::count(work_.warnings, warning) == 0)
+    if (!std::ranges::contains(work_.warnings, warning))
       work_.warnings.push_back(std::move(warning));
   }
 

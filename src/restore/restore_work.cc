@@ -186,7 +186,7 @@ absl::StatusOr<RestoreWork> ChooseTopics(env::ObjectStore& store, const RestoreC
   for (TopicWork& topic : work.topics) {
     const bool is_gone =
         work.cluster == choice.into &&
-        std::ranges::count(present, topic.archived.id.ToString(), &TopicInfo::id) == 0;
+        !std::ranges::contains(present, topic.archived.id.ToString(), &TopicInfo::id);
     topic.was_deleted = is_gone || topic.archived.deleted_ms.has_value();
   }
   return work;

@@ -31,7 +31,7 @@ std::set<base::Uuid> InterruptedSources(const RestoreChoice& choice,
   std::set<base::Uuid> sources;
   for (const TopicInfo& topic : present) {
     const bool is_chosen = choice.as.empty() ? choice.topics.empty() ||
-                                                   std::ranges::count(choice.topics, topic.name) > 0
+                                                   std::ranges::contains(choice.topics, topic.name)
                                              : choice.as == topic.name;
     const std::optional<HeldSource> source = HeldSourceOf(topic.settings.kafka_configs);
     if (is_chosen && source) sources.insert(source->cluster);
@@ -125,7 +125,7 @@ class StoredCluster {
     for (const std::string& name : names) {
       const auto is_deleted = [&](const archive::ArchivedTopic& topic) {
         return topic.name == name &&
-               std::ranges::count(present, topic.id.ToString(), &TopicInfo::id) == 0;
+               !std::ranges::contains(present, topic.id.ToString(), &TopicInfo::id);
       };
       CAIRN_ASSIGN_OR_RETURN(const bool has_records, HasRecords(is_deleted));
       if (!has_records) return false;
@@ -139,7 +139,7 @@ class StoredCluster {
       const bool is_linked_from_other = id_ == choice.into && !topic.restored_from.empty() &&
                                         !topic.restored_from.starts_with(id_.ToString());
       if (is_linked_from_other) return false;
-      if (!choice.topics.empty()) return std::ranges::count(choice.topics, topic.name) > 0;
+      if (!choice.topics.empty()) return std::ranges::contains(choice.topics, topic.name);
       return !topic.deleted_ms || choice.until_ms.has_value();
     });
   }
@@ -173,7 +173,7 @@ absl::StatusOr<base::Uuid> ChooseAmong(env::ObjectStore& store, std::vector<base
                                        const RestoreChoice& choice,
                                        const std::vector<TopicInfo>& present) {
   const std::set<base::Uuid> interrupted = InterruptedSources(choice, present);
-  if (interrupted.size() == 1 && std::ranges::count(clusters, *interrupted.begin()) > 0)
+  if (interrupted.size() == 1 && std::ranges::contains(clusters, *interrupted.begin()))
     return *interrupted.begin();
 
   std::optional<StoredCluster> own;
@@ -200,7 +200,7 @@ absl::StatusOr<base::Uuid> ChooseAmong(env::ObjectStore& store, std::vector<base
   }
   if (candidates.size() == 1) return candidates.front();
 
-  const bool has_own = std::ranges::count(candidates, choice.into) > 0;
+  const bool has_own = std::ranges::contains(candidates, choice.into);
   return absl::InvalidArgumentError(base::StrCat(
       "there are several clusters; choose one with --cluster: ", ClusterNames(candidates),
       has_own ? base::StrCat(" (this cluster is ", choice.into.ToString(), ")") : ""));

@@ -130,7 +130,7 @@ class Refusals::Talk : public std::enable_shared_from_this<Talk> {
   // and the client may lose what it was told.
   void TakeRequest(std::string_view bytes) {
     header_.append(bytes);
-    received_ = received_ || header_.find("\r\n\r\n") != std::string::npos;
+    received_ = received_ || header_.contains("\r\n\r\n");
     header_.erase(0, header_.size() - std::min<size_t>(header_.size(), 3));
     if (received_ && !sending_) Close();
   }

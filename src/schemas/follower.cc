@@ -113,7 +113,7 @@ void Follower::BeginRound() {
   round_end_.reset();
   proves_end_ = !waiters_.empty() || !failure_.ok();
   const bool needs_configs =
-      std::ranges::count(waiters_, Needs::kRecordsAndConfigs, &Waiter::needs) > 0;
+      std::ranges::contains(waiters_, Needs::kRecordsAndConfigs, &Waiter::needs);
   needs_configs ? AwaitMetadata() : OpenTopic();
 }
 

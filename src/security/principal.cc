@@ -29,7 +29,7 @@ std::optional<Principal::Type> TypeOfTyped(std::string_view typed) {
 
 // Tokens carry the names of LDAP directories unchanged, and those are usually in lower case.
 bool IsDirectoryName(std::string_view name) {
-  return name.starts_with("uid=") || name.find(",dc=") != std::string_view::npos;
+  return name.starts_with("uid=") || name.contains(",dc=");
 }
 
 // OpenSSL's default output, "O = Example, CN = shop" or "/O=Example/CN=shop", lists the attributes
@@ -38,7 +38,7 @@ bool IsInOpensslOrder(std::string_view name) {
   if (name.starts_with('/')) return DistinguishedName::Parse(name.substr(1)).has_value();
   const size_t equals = name.find('=');
   return equals != std::string_view::npos && equals > 0 && name[equals - 1] == ' ' &&
-         name.find(", ") != std::string_view::npos && DistinguishedName::Parse(name);
+         name.contains(", ") && DistinguishedName::Parse(name);
 }
 
 // Returns a distinguished name in a spelling that certificates have, and other names unchanged.
@@ -83,8 +83,8 @@ std::string WhyNobodyIs(std::string_view text, const UserTable& users) {
     return "write a certificate's name as `openssl x509 -noout -subject -nameopt RFC2253` prints "
            "it";
   }
-  const bool has_commas = is_user && name.find(',') != std::string::npos &&
-                          !IsDirectoryName(name) && !DistinguishedName::Parse(name);
+  const bool has_commas =
+      is_user && name.contains(',') && !IsDirectoryName(name) && !DistinguishedName::Parse(name);
   if (has_commas || ContinuesWithPrincipal(name)) {
     return "name one principal at a time; in a certificate's full name, write a comma within a "
            "value as \\,";

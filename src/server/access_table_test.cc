@@ -171,7 +171,7 @@ TEST_F(AccessTableTest, WhoIsNotBelievedMayWhatAnyoneMay) {
     for (const auto& [operation, rows] : ClientOperations()) {
       // gRPC lets a revoked client connect, to tell it the reason.
       const bool health = rows.front().callers == "anyone" && rows.front().is_of("grpc.") &&
-                          kind.find("revoked") != std::string::npos;
+                          kind.contains("revoked");
       EXPECT_EQ(caller->Ask(rows.front(), "orders"), health ? Verdict::kPassed : Verdict::kNotKnown)
           << kind << ": " << operation;
     }

@@ -93,9 +93,8 @@ TEST_F(AclAccessTableTest, EveryProtocolWritesTheSameLinesInTheAuditLog) {
   stranger->Ask(ClientOperations().at("cairn.v1.Admin.DrainNode").front(), "");
   size_t seen = 0;
   ASSERT_TRUE(Await([&] {
-    return std::ranges::any_of(NextAuditLines(seen, 1), [](const std::string& line) {
-      return line.find("DrainNode") != std::string::npos;
-    });
+    return std::ranges::any_of(NextAuditLines(seen, 1),
+                               [](const std::string& line) { return line.contains("DrainNode"); });
   }));
   auto operations = SharedOperations();
   operations.push_back({"cairn.v1.Admin.ListAcls", "kafka.DescribeAcls"});

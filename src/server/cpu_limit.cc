@@ -47,7 +47,7 @@ unsigned CpuLimit(const std::string& cgroup_root, const std::string& own_groups)
     if (second == std::string::npos) continue;
     const std::string controllers = "," + line.substr(first + 1, second - first - 1) + ",";
     if (controllers == ",,") path = line.substr(second + 1);
-    if (controllers.find(",cpu,") != std::string::npos) cpu_path = line.substr(second + 1);
+    if (controllers.contains(",cpu,")) cpu_path = line.substr(second + 1);
   }
   int64_t cpus = ApplyCpuQuotas(cgroup_root, path, CpusOfAffinity());
   cpus = ApplyCpuQuotas(cgroup_root + "/cpu", cpu_path, cpus);

@@ -237,7 +237,7 @@ TEST_F(RevokedNodeTest, GetsNoMoreRecordsAndIsNamed) {
   std::string why;
   EXPECT_TRUE(Await([&] {
     why = Why();
-    return why.find("node-3") != std::string::npos && why.find("revoked") != std::string::npos;
+    return why.contains("node-3") && why.contains("revoked");
   })) << why;
   // The revoked node may report its own certificate before the others have read the list.
   const auto rejects_third = [&](int index) {

@@ -17,7 +17,7 @@
 namespace cairn::server {
 namespace {
 
-bool IsIpv6(std::string_view address) { return address.find(':') != std::string_view::npos; }
+bool IsIpv6(std::string_view address) { return address.contains(':'); }
 
 // Prefers an address of the same family as `bound`.
 std::string ChooseLike(const std::vector<std::string>& found, std::string_view bound) {

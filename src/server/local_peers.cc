@@ -45,7 +45,7 @@ void AnnouncingDialer::Dial(const std::string& address, env::Network::ConnectCal
 bool AnyLocalNodeHasPeers() {
   std::ifstream sockets("/proc/net/unix");
   for (std::string line; std::getline(sockets, line);) {
-    if (line.find(kHasPeersPrefix) != std::string::npos) return true;
+    if (line.contains(kHasPeersPrefix)) return true;
   }
   return !sockets.eof();
 }

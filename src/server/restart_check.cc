@@ -38,7 +38,7 @@ constexpr std::array<std::string_view, 6> kSettingsWithoutRestart = {
 std::vector<std::string> ChangedSettings(const ServerConfig& running, const ServerConfig& next) {
   std::vector<std::string> changed;
   for (const ConfigKey& key : ConfigKeys()) {
-    const bool needs_restart = std::ranges::count(kSettingsWithoutRestart, key.name) == 0;
+    const bool needs_restart = !std::ranges::contains(kSettingsWithoutRestart, key.name);
     if (needs_restart && key.show(running) != key.show(next)) changed.emplace_back(key.name);
   }
   return changed;

@@ -24,7 +24,7 @@ bool Machine::Rot(Rotting what, std::string_view path_part) {
   std::vector<Candidate> candidates;
   const auto consider = [&](const std::string& path, uint64_t from, uint64_t least) {
     const auto info = fs_->Stat(path);
-    if (info.ok() && info->size_bytes >= least && path.find(path_part) != std::string::npos) {
+    if (info.ok() && info->size_bytes >= least && path.contains(path_part)) {
       candidates.push_back({path, from, info->size_bytes});
     }
   };

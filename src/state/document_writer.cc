@@ -27,7 +27,7 @@ bool IsPlainWord(const std::string& text) {
   };
   return !text.empty() && absl::ascii_isalpha(static_cast<unsigned char>(text[0])) &&
          std::ranges::all_of(text, is_plain) &&
-         std::ranges::count(kReserved, absl::AsciiStrToLower(text)) == 0;
+         !std::ranges::contains(kReserved, absl::AsciiStrToLower(text));
 }
 
 std::string Scalar(const std::string& text) {

@@ -71,8 +71,7 @@ std::string InOneLine(std::string_view text, size_t max_bytes) {
 
 // Nodes of 0.6 report some of the duties with other messages.
 bool IsDutyProblem(std::string_view why) {
-  if (why.starts_with("queue "))
-    return why.find(" cannot write dead letters to ") != std::string_view::npos;
+  if (why.starts_with("queue ")) return why.contains(" cannot write dead letters to ");
   return why.starts_with(kDutyProblem) || why.starts_with("its archive: ") ||
          why.starts_with("its log compaction is ") ||
          why.starts_with("its disk has too little space for compaction");

@@ -43,8 +43,7 @@ void BackedUpTable::Administer(std::vector<std::string> arguments,
   FinishedProcess last;
   EXPECT_TRUE(Await([&] {
     last = RunCommand(Cairn(arguments));
-    return last.exit_code == 0 ||
-           (!done_before.empty() && last.err.find(done_before) != std::string::npos);
+    return last.exit_code == 0 || (!done_before.empty() && last.err.contains(done_before));
   })) << last.err;
 }
 

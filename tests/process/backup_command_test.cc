@@ -76,7 +76,7 @@ class BackupTest : public ::testing::Test {
     for (auto at = std::filesystem::recursive_directory_iterator(place_, error);
          at != std::filesystem::recursive_directory_iterator(); at.increment(error)) {
       const std::string path = at->path().string();
-      if (at->is_regular_file() && path.find("/topics/") != std::string::npos) {
+      if (at->is_regular_file() && path.contains("/topics/")) {
         found.push_back(path);
       }
     }

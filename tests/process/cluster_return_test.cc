@@ -139,7 +139,7 @@ TEST_F(ReturningNodes, TheLastNodeNamesTheOthersAndDoesNotWaitToLeave) {
   EXPECT_TRUE(Await([&] {
     why =
         RunCommand(Cairn({"cluster", "why", "--timeout", "2", "--addr", nodes_[0]->address()})).err;
-    return why.find("have stopped") != std::string::npos;
+    return why.contains("have stopped");
   })) << why;
   EXPECT_THAT(why,
               AllOf(HasSubstr("(n2)"), HasSubstr("(n3)"), ::testing::Not(HasSubstr("election"))));

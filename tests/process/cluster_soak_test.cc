@@ -61,7 +61,7 @@ class ClusterSoakTest : public ReturningNodes {
     FinishedProcess last;
     EXPECT_TRUE(Await([&] {
       last = Run(arguments);
-      return last.exit_code == 0 || last.err.find(had_its_effect) != std::string::npos;
+      return last.exit_code == 0 || last.err.contains(had_its_effect);
     })) << last.err;
   }
 

@@ -23,8 +23,7 @@ SecuredNodes& AllSecuredNodes() {
 bool IsRequested(const std::string& condition) {
   const char* const names = std::getenv("CAIRN_CONDITIONS");
   const std::string list = std::string(",") + (names == nullptr ? "" : names) + ",";
-  return list.find("," + condition + ",") != std::string::npos ||
-         list.find(",all,") != std::string::npos;
+  return list.find("," + condition + ",") != std::string::npos || list.contains(",all,");
 }
 
 std::vector<std::string> ConditionStep(const std::string& directory,

@@ -235,7 +235,7 @@ TEST_F(StoredFormatsTest, ATopicWhoseOldRecordsAreOnlyInTheArchiveCannotBeCompac
   ASSERT_TRUE(Await([&] {
     done = RunCommand(Cairn({"topic", "alter", "old", "--local-retention-bytes", "-1",
                              "--cleanup-policy", "compact", "--addr", server.address()}));
-    return done.exit_code == 0 || done.err.find("try again") == std::string::npos;
+    return done.exit_code == 0 || !done.err.contains("try again");
   }));
   EXPECT_NE(done.err.find("old/0 before offset"), std::string::npos) << done.err;
   ExpectAllTopics("one", server.address());

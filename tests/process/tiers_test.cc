@@ -48,7 +48,7 @@ class TiersTest : public ::testing::Test {
     for (const auto& file :
          std::filesystem::recursive_directory_iterator(server_.data_dir() + "/topics")) {
       const std::string path = file.path().string();
-      if (path.find("/orders~") != std::string::npos && path.ends_with(".store")) {
+      if (path.contains("/orders~") && path.ends_with(".store")) {
         stores.push_back(path);
       }
     }
@@ -129,7 +129,7 @@ class ArchiveCommandsTest : public TiersTest {
     std::vector<std::string> objects;
     for (const auto& file : std::filesystem::recursive_directory_iterator(archive_)) {
       const std::string path = file.path().string();
-      if (path.find("/topics/orders~") != std::string::npos && file.is_regular_file()) {
+      if (path.contains("/topics/orders~") && file.is_regular_file()) {
         objects.push_back(path);
       }
     }
@@ -262,7 +262,7 @@ TEST(TieredClusterTest, AReplacementLoadsArchivedRecordsFromTheStore) {
   };
   const auto settled = [&] {
     const auto why = RunCommand(Cairn({"cluster", "why", "--addr", cluster.node(0).address()}));
-    return why.out.find("all is as it should be") != std::string::npos;
+    return why.out.contains("all is as it should be");
   };
   // The default topic is led by the first node, which stays.
   ASSERT_TRUE(Await(settled));

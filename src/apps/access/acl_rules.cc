@@ -42,8 +42,7 @@ absl::StatusOr<std::vector<security::AclText>> ResourcesOf(const AclWords& words
     for (std::string_view name : *names) {
       const bool prefixed = !words.literal_stars && name.size() > 1 && name.ends_with('*');
       if (prefixed) name.remove_suffix(1);
-      if (!words.literal_stars && (prefixed || name != "*") &&
-          name.find('*') != std::string_view::npos) {
+      if (!words.literal_stars && (prefixed || name != "*") && name.contains('*')) {
         return absl::InvalidArgumentError("a * can stand only at the end of a name");
       }
       resources.push_back({.resource = type, .name = name, .prefixed = prefixed});
@@ -144,7 +143,7 @@ absl::StatusOr<std::string> FindOtherWayIn(const AclsInfo& info, const security:
   std::set<std::string> hosts = {"0.0.0.0"};
   std::set<std::string> further;
   for (const Acl& acl : info.acls) {
-    const bool is_own = std::ranges::count(own, acl.principal) > 0;
+    const bool is_own = std::ranges::contains(own, acl.principal);
     const bool is_user = acl.principal.starts_with("User:");
     if (acl.deny || (is_user && !is_own && !certificates.contains(acl.principal))) continue;
     if (!is_own && !is_user) further.insert(acl.principal);

@@ -168,7 +168,7 @@ class Translation {
     }
     std::vector<std::string_view>& actions = actions_[{subject, object}];
     for (const std::string_view action : found->actions) {
-      if (std::ranges::find(actions, action) == actions.end()) actions.push_back(action);
+      if (!std::ranges::contains(actions, action)) actions.push_back(action);
     }
     return "";
   }

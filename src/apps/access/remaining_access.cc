@@ -29,7 +29,7 @@ std::vector<AclOperation> OperationsOf(const AclRule& rule) {
 // "" if nothing allows what `rule` names.
 std::string FindOtherPermission(const AclsInfo& acls, const security::AclEnforcer& enforcer,
                                 const AclRule& rule, const std::string& host) {
-  if (std::ranges::count(acls.super_users, rule.principal) > 0) {
+  if (std::ranges::contains(acls.super_users, rule.principal)) {
     return base::StrCat(rule.principal, " is a super user, to whom no rule applies");
   }
 
@@ -153,7 +153,7 @@ void WarnOfRemainingRules(Admin& admin, const std::string& user) {
   const auto allows = [&principal](const Acl& acl) {
     return !acl.deny && acl.principal == principal;
   };
-  const bool is_super_user = std::ranges::count(acls->super_users, principal) > 0;
+  const bool is_super_user = std::ranges::contains(acls->super_users, principal);
   const bool has_permissions = is_super_user || std::ranges::any_of(acls->acls, allows);
   if (!acls->in_use || !has_permissions) return;
   std::cerr << "warning: a certificate or token with this name keeps the permissions of "

@@ -25,7 +25,7 @@ void AddExpiry(const telemetry::ParsedSample& sample, FileFindings& findings) {
 
   // Clients and peers often get the same chain.
   std::vector<std::string>& lines = has_expired ? findings.expired : findings.expiring;
-  if (std::ranges::count(lines, line) == 0) lines.push_back(std::move(line));
+  if (!std::ranges::contains(lines, line)) lines.push_back(std::move(line));
 }
 
 }  // namespace

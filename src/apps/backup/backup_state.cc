@@ -63,7 +63,7 @@ absl::StatusOr<state::Document> TakeSnapshot(const std::shared_ptr<Client>& clie
 absl::StatusOr<std::optional<schemas::Bundle>> ReadSchemasToSave(
     const std::shared_ptr<Client>& client, const std::vector<TopicInfo>& topics,
     std::vector<std::string>& warnings) {
-  if (std::ranges::count(topics, broker::kSchemasTopic, &TopicInfo::name) > 0) return std::nullopt;
+  if (std::ranges::contains(topics, broker::kSchemasTopic, &TopicInfo::name)) return std::nullopt;
   // A user who may not see the topic may still read some of its schemas.
   const absl::Status seen =
       Admin(client).DescribeTopic(std::string(broker::kSchemasTopic)).status();

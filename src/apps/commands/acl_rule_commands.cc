@@ -97,9 +97,9 @@ absl::StatusOr<std::vector<AclRule>> FindRules(const AclWords& words,
                                                const std::vector<AclRule>& stored) {
   CAIRN_ASSIGN_OR_RETURN(std::vector<AclRule> rules, RulesOf(words));
   for (AclRule& rule : rules) {
-    if (words.literal_stars && rule.HasLiteralStar() && std::ranges::count(stored, rule) == 0)
+    if (words.literal_stars && rule.HasLiteralStar() && !std::ranges::contains(stored, rule))
       rule.prefixed = true;
-    if (std::ranges::find(stored, rule) != stored.end()) continue;
+    if (std::ranges::contains(stored, rule)) continue;
     return absl::NotFoundError(base::StrCat("there is no rule \"", Describe(rule),
                                             "\", so nothing was removed; see `cairn acl list`"));
   }
@@ -128,8 +128,7 @@ absl::Status ListRules(Admin& admin, const AclRuleFlags& flags) {
       AllPrincipalsOf(security::CallerNamed(security::Principal::Parse(flags.words.principal),
                                             {security::Principal::Literal(flags.words.principal)}));
   std::erase_if(rules, [&](const AclRule& rule) {
-    return (!flags.words.principal.empty() &&
-            std::ranges::count(principals, rule.principal) == 0) ||
+    return (!flags.words.principal.empty() && !std::ranges::contains(principals, rule.principal)) ||
            (!flags.topic.empty() &&
             (rule.resource != security::AclResource::kTopic || !rule.Covers(flags.topic)));
   });

@@ -403,8 +403,7 @@ void AddProduceCommand(CLI::App& app, Chosen& chosen) {
       ->type_name("NAME=VALUE")
       ->allow_extra_args(false)
       ->check([](const std::string& text) {
-        return text.find('=') == std::string::npos ? "'" + text + "' is not NAME=VALUE"
-                                                   : std::string();
+        return !text.contains('=') ? "'" + text + "' is not NAME=VALUE" : std::string();
       })
       ->excludes(jsonl);
   raw->excludes(separator)->excludes(jsonl)->excludes(json_value);

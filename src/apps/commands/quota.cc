@@ -52,7 +52,7 @@ struct QuotaFlags {
 
 enum class UserName : uint8_t { kParsed, kLiteral };
 
-bool CountsBytes(std::string_view key) { return key.find("byte") != std::string_view::npos; }
+bool CountsBytes(std::string_view key) { return key.contains("byte"); }
 
 absl::StatusOr<QuotaEntity> EntityOf(QuotaEntity typed, UserName user = UserName::kParsed) {
   if (!typed.user && !typed.client_id && !typed.topics && !typed.groups) {

@@ -118,7 +118,7 @@ std::string OwnOption(const CLI::App& command, const std::string& word) {
 
 // Lets `restore SOURCE TOPIC...` take its arguments as `backup` does.
 void NameRestoreArguments(std::vector<std::string>& words) {
-  if (std::ranges::count(words, "--from", OptionNameIn) > 0) return;
+  if (std::ranges::contains(words, "--from", OptionNameIn)) return;
   bool has_source = false;
   for (size_t i = 1; i < words.size() && !words[i].starts_with('-'); ++i) {
     words[i].insert(0, has_source ? "--topic=" : "--from=");

@@ -171,7 +171,7 @@ void AddExamples(CLI::App& app) {
     for (size_t i = 0; i < depth; ++i) command = command->get_subcommand(words[i]);
     // A command without a footer of its own has inherited that of the program.
     std::string footer = command->get_footer() == app.get_footer() ? "" : command->get_footer();
-    if (footer.find(kExamplesHeading) == std::string::npos) {
+    if (!footer.contains(kExamplesHeading)) {
       footer += base::StrCat(footer.empty() ? "" : "\n\n", kExamplesHeading);
     }
     command->footer(base::StrCat(footer, "\n    ", line));

@@ -259,7 +259,7 @@ absl::Status PromoteMirror(const MirrorJob& job) {
                "if it moves now, first copy its offsets with `cairn mirror run --once`, or set "
                "those of a promoted topic with `cairn group reset`");
   if (job.flags.promote.force ||
-      std::ranges::count(promoted, broker::kSchemasTopic, &broker::TopicInfo::name) > 0)
+      std::ranges::contains(promoted, broker::kSchemasTopic, &broker::TopicInfo::name))
     return absl::OkStatus();
   // Producers may have registered schemas while the promotion waited for them.
   return mirror::About("after the promotion", WarnOfSchemas(job, notes));

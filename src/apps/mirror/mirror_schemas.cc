@@ -89,7 +89,7 @@ absl::StatusOr<schemas::TopicVerdicts> MirrorSchemas::Round(
 absl::Status MirrorSchemas::RemoveImportedTopic(const std::shared_ptr<Client>& client) {
   const std::string name(broker::kSchemasTopic);
   if (!options_.imports || options_.adopts ||
-      std::ranges::count(options_.selection.names(), name) == 0) {
+      !std::ranges::contains(options_.selection.names(), name)) {
     return absl::OkStatus();
   }
   CAIRN_ASSIGN_OR_RETURN(const auto local, context_.target.ListTopics());
@@ -280,7 +280,7 @@ absl::StatusOr<MirrorSchemas::Findings> MirrorSchemas::Check(
   const schemas::Review review = source_.Review();
   for (const std::string& line : review.warnings) found.warnings.push_back("_schemas: " + line);
   if (!review.problem.empty() &&
-      std::ranges::count(read_only, broker::kSchemasTopic, &schemas::TopicToCopy::name) > 0) {
+      std::ranges::contains(read_only, broker::kSchemasTopic, &schemas::TopicToCopy::name)) {
     found.conflicts.push_back("_schemas: cairn's registry would reject new schemas, because " +
                               review.problem);
   }

@@ -45,7 +45,7 @@ absl::StatusOr<GroupChanges> ReadGroupChanges(const GroupSetFlags& flags) {
     changes[std::string(base::Trim(config.substr(0, equals)))] = config.substr(equals + 1);
   }
   for (const std::string& name : flags.defaults) {
-    if (std::ranges::count(cluster::kGroupSettings, name, &cluster::GroupSetting::name) == 0) {
+    if (!std::ranges::contains(cluster::kGroupSettings, name, &cluster::GroupSetting::name)) {
       return absl::InvalidArgumentError(base::StrCat("unknown group setting ", Printable(name)));
     }
     changes[name].reset();

@@ -44,8 +44,7 @@ std::string AnnotatedJson(const decoding::DecodedRecord& decoded) {
 }
 
 std::optional<DecodedFields> ReadAnnotations(std::string_view text) {
-  if (text.find("\"@") == std::string_view::npos || !decoding::CheckSchemaJson(text).ok())
-    return std::nullopt;
+  if (!text.contains("\"@") || !decoding::CheckSchemaJson(text).ok()) return std::nullopt;
   nlohmann::json object = base::ParseJson(text);
   const auto literals = schemas::JsonLiterals::Read(object, text);
   if (!object.is_object() || !literals.ok()) return std::nullopt;

@@ -68,8 +68,7 @@ absl::Status ProduceSource::Skip(uint64_t count) {
 // Where each record has a key or is JSON, an empty line is none: editors leave some at the end.
 bool ProduceSource::IsBlank(std::string_view text) const {
   const std::string& separator = options_.key_separator;
-  if (!options_.is_json() &&
-      (separator.empty() || text.find(separator) != std::string_view::npos)) {
+  if (!options_.is_json() && (separator.empty() || text.contains(separator))) {
     return false;
   }
   return text.find_first_not_of(" \t\r") == std::string_view::npos;

@@ -120,9 +120,8 @@ TEST_P(SavedTextTest, HasTheSameRecords) {
 TEST_P(SavedTextTest, SaysWhatItWas) {
   Read({}, Save("a\n"));
   const std::string how = GetParam();
-  EXPECT_EQ(conversion_.find("Windows line endings") != std::string::npos, how != "clean");
-  EXPECT_EQ(conversion_.find("UTF-") != std::string::npos,
-            how.starts_with("utf-16") || how == "utf-32");
+  EXPECT_EQ(conversion_.contains("Windows line endings"), how != "clean");
+  EXPECT_EQ(conversion_.contains("UTF-"), how.starts_with("utf-16") || how == "utf-32");
   Read({.json_value = true}, "{}\r\n");
   EXPECT_EQ(conversion_, "");
 }

@@ -172,7 +172,7 @@ absl::Status OnlyOutage(absl::Status fetched) {
 }
 
 bool HasSchemaHeader(const Record& record, std::string_view name) {
-  return std::ranges::count(record.headers, name, &Header::name) > 0;
+  return std::ranges::contains(record.headers, name, &Header::name);
 }
 
 base::SchemaTag StoredTagOf(const Record& record, std::string_view header_name,

@@ -22,7 +22,7 @@ constexpr char kPreviousCa[] = "certs-previous";
 constexpr char kRetiredCaPrefix[] = "certs-retired-";
 
 bool HasCertificate(const Certificates& all, const Certificate& one) {
-  return std::ranges::count(all, one) > 0;
+  return std::ranges::contains(all, one);
 }
 
 // The date, and digits that tell the rotations of one day apart.
@@ -111,7 +111,7 @@ absl::Status SwitchAuthority(ClusterDirectory& directory) {
   CertificateDirectory next = directory.CertificatesIn(kNextCa);
   for (const auto& [name, one] : issued) {
     // A rotation does not extend the access of a client.
-    const bool is_node = std::ranges::count(directory.nodes(), name, &DefinedNode::name) > 0;
+    const bool is_node = std::ranges::contains(directory.nodes(), name, &DefinedNode::name);
     const int64_t not_after_s =
         is_node ? next.AfterDays(kClusterNodeDays) : one.certificate.not_after_s;
     const bool has_access = is_node || (!one.is_revoked && not_after_s > directory.now_s());
@@ -137,7 +137,7 @@ absl::StatusOr<std::vector<CertificateDirectory>> OpenRotatingAuthorities(env::F
   std::vector<CertificateDirectory> authorities;
   std::error_code error;  // the revocation itself reports it
   const std::filesystem::path own = std::filesystem::canonical(path, error);
-  if (error || std::ranges::count(kNewestFirst, own.filename().string()) == 0) return authorities;
+  if (error || !std::ranges::contains(kNewestFirst, own.filename().string())) return authorities;
 
   const auto password = fs.Stat(own.parent_path() / "admin-password");
   if (absl::IsNotFound(password.status())) return authorities;
@@ -276,7 +276,7 @@ absl::Status TrustSite(ClusterDirectory& directory, ClusterDirectory& site) {
   CAIRN_ASSIGN_OR_RETURN(const Authorities ours, LoadAuthorities(directory));
   CAIRN_ASSIGN_OR_RETURN(const Authorities theirs, LoadAuthorities(site));
   for (const Certificate& authority : theirs.own) {
-    if (std::ranges::count(ours.own, authority.subject, &Certificate::subject) == 0) continue;
+    if (!std::ranges::contains(ours.own, authority.subject, &Certificate::subject)) continue;
     return absl::FailedPreconditionError(base::StrCat(
         "both sites have a CA named \"", authority.subject, "\"; rotate one of them first"));
   }

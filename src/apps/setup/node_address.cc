@@ -25,11 +25,11 @@ absl::StatusOr<std::vector<env::HostPort>> ParseNodeAddresses(
   const std::string all = base::JoinItems(lists, ",");
   for (const std::string_view text : base::ItemsOf(all, ",; \r\n")) {
     env::HostPort node{std::string(text), kInitRpcPort};
-    if (text.find(':') != std::string_view::npos && !security::casbin::ParseIp(text)) {
+    if (text.contains(':') && !security::casbin::ParseIp(text)) {
       CAIRN_ASSIGN_OR_RETURN(node, env::ParseHostPort(text));
     }
     if (node.port == 0 || node.port == UINT16_MAX || node.host == "0.0.0.0" || node.host == "::" ||
-        node.host.find('*') != std::string::npos) {
+        node.host.contains('*')) {
       return absl::InvalidArgumentError(base::StrCat("other nodes cannot connect to ", text));
     }
     if (!ports.emplace(node.host, node.port).second ||
@@ -52,7 +52,7 @@ std::string GossipAddressOf(const env::HostPort& node) {
 }
 
 std::string BindAddressOf(const env::HostPort& node, Listens listens) {
-  const bool is_ipv6 = node.host.find(':') != std::string::npos;
+  const bool is_ipv6 = node.host.contains(':');
   const bool may_be_translated =
       listens == Listens::kEverywhere && !is_ipv6 && !env::IsLoopback(node.host);
   if (security::casbin::ParseIp(node.host) && !may_be_translated) return GossipAddressOf(node);

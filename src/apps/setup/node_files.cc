@@ -94,7 +94,7 @@ class NodeFiles {
     });
 
     const auto is_own = [&](const auto& authority) {
-      return authorities_.IsOwn(authority) || std::ranges::count(removed, authority) > 0;
+      return authorities_.IsOwn(authority) || std::ranges::contains(removed, authority);
     };
     if (std::ranges::any_of(before, is_own))
       CAIRN_RETURN_IF_ERROR(ChangeAuthorityFile(directory_, file, authorities_.own, removed));

@@ -28,8 +28,7 @@ broker::TopicInfo WithBrokerSettings(const TopicInfo& topic) {
   for (const auto& [name, value] : restore::SettingsByName(topic.settings)) {
     const broker::TopicSetting& setting = *broker::FindTopicSetting(name);
     info.settings.*setting.value = value;
-    if (std::ranges::count(topic.inherited_settings, name) == 0)
-      info.settings.own |= BitOf(setting);
+    if (!std::ranges::contains(topic.inherited_settings, name)) info.settings.own |= BitOf(setting);
   }
   return info;
 }

@@ -48,8 +48,8 @@ void AddStoreFlags(CLI::App& command, archive::StoreSettings& store) {
 }
 
 absl::StatusOr<std::string> StoreUrlOf(const std::string& place) {
-  if (place.find("://") != std::string::npos) return place;
-  if (place.find('/') == std::string::npos) {
+  if (place.contains("://")) return place;
+  if (!place.contains('/')) {
     return absl::InvalidArgumentError(
         base::StrCat("'", place,
                      "' is not a valid backup location; expected s3://BUCKET/PREFIX or a path "

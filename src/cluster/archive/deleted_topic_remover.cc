@@ -104,7 +104,7 @@ void DeletedTopicRemover::ConfirmRemoval(const std::string& name,
   if (!listed_) return Pass(name);
   const std::string folder = archive::TopicFolder(listed_->cluster, topic.folder());
   // The list may have changed during the request.
-  if (std::ranges::count(listed_->origins, folder) > 0) return Pass(name);
+  if (std::ranges::contains(listed_->origins, folder)) return Pass(name);
 
   dependencies_.confirm([self = shared_from_this(), next_listed = listed_->next_topic, name, topic,
                          folder](const MetadataGate::View& confirmed) {

@@ -84,7 +84,7 @@ class TopicListWriterTest : public testing::Test {
   std::vector<size_t> Sizes(std::string_view part) const {
     std::vector<size_t> sizes;
     for (const auto& [name, content] : store_.Objects()) {
-      if (name.find(part) != std::string::npos) sizes.push_back(content.size());
+      if (name.contains(part)) sizes.push_back(content.size());
     }
     return sizes;
   }

@@ -162,7 +162,7 @@ std::vector<ReplicaEnd> LossLoader::Waiting() const {
   std::vector<ReplicaEnd> ends;
   for (const auto& [group, wait] : waiting_) {
     const PartitionInfo* const partition = view->metadata.FindPartition(group);
-    if (partition != nullptr && std::ranges::count(partition->replicas, core_.id()) > 0)
+    if (partition != nullptr && std::ranges::contains(partition->replicas, core_.id()))
       ends.push_back(wait.log);
   }
   return ends;

@@ -117,7 +117,7 @@ std::optional<GroupId> HealthCheck::FindUnopened(const MetadataView& view) const
     for (const auto& [number, topic] : view.metadata.topics) {
       for (size_t i = 0; i < topic.partitions.size(); ++i) {
         const GroupId group = topic.group(i);
-        if (std::ranges::count(topic.partitions[i].replicas, core_.id()) == 0 ||
+        if (!std::ranges::contains(topic.partitions[i].replicas, core_.id()) ||
             core_.host->Find(group) != nullptr)
           continue;
         opening_since_ms_[group] = before.contains(group) ? before.at(group) : core_.NowMs();
@@ -147,7 +147,7 @@ void HealthCheck::CheckReplicas(const MetadataView& view, NodeHealth& health) co
   const auto replicas_of = [&](const broker::HostedReplica& hosted) -> size_t {
     if (IsNew(hosted.opened_ms)) return 0;
     const PartitionInfo* const partition = metadata.FindPartition(hosted.spec.group);
-    if (partition == nullptr || std::ranges::count(partition->replicas, core_.id()) == 0) return 0;
+    if (partition == nullptr || !std::ranges::contains(partition->replicas, core_.id())) return 0;
     return partition->replicas.size();
   };
 

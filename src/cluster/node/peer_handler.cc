@@ -129,8 +129,7 @@ void PeerHandler::OnRejected(consensus::PeerRejection kind, const std::string& a
   if (!is_new) return;
 
   const std::string_view text = base::StdView(why.message());
-  const bool expected =
-      text.find(kHasNoIdYet) != std::string::npos || text.ends_with(kCalledItself);
+  const bool expected = text.contains(kHasNoIdYet) || text.ends_with(kCalledItself);
   core_.Event(expected ? EventLevel::kInfo : EventLevel::kWarn, "peer connection rejected",
               {{"kind", std::string(consensus::ToString(kind))},
                {"address", address},

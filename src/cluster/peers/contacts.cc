@@ -21,7 +21,7 @@ NodeId Contacts::RelayFor(NodeId node) const {
 bool Contacts::LacksMetadata(NodeId node) const {
   return std::ranges::any_of(reports, [node](const auto& report) {
     const auto& nodes = report.second.lacking_metadata;
-    return nodes.has_value() && std::ranges::count(*nodes, node) > 0;
+    return nodes.has_value() && std::ranges::contains(*nodes, node);
   });
 }
 

@@ -53,7 +53,7 @@ absl::Status CheckFounders(const std::string& path, const Topic& topic) {
     };
     if (partition.initial.empty()) return fault("initial is empty");
     for (const NodeId node : partition.founders) {
-      if (std::ranges::count(partition.initial, node) > 0) continue;
+      if (std::ranges::contains(partition.initial, node)) continue;
       return fault("founders names node ", node.value(), ", no initial voter");
     }
   }

@@ -131,7 +131,7 @@ std::shared_ptr<const std::set<NodeId>> PreferredLeadersOf(const Metadata& metad
   if (racks.empty()) return nullptr;
   std::set<NodeId> nodes;
   for (const auto& [id, node] : metadata.nodes) {
-    if (std::ranges::count(racks, node.description.rack) > 0) nodes.insert(id);
+    if (std::ranges::contains(racks, node.description.rack)) nodes.insert(id);
   }
   return std::make_shared<const std::set<NodeId>>(std::move(nodes));
 }

@@ -346,7 +346,7 @@ TEST(ReconcileTest, AdvisesToRecoverAPartitionOnlyWhenMostOfItsNodesAreSilent) {
       why += wait.why;
     EXPECT_THAT(why, HasSubstr(reachable < 2 ? "1 partition has no leader and cannot accept writes"
                                              : "no leader has reported"));
-    EXPECT_EQ(why.find("cairn cluster accept-loss") != std::string::npos, reachable < 2) << why;
+    EXPECT_EQ(why.contains("cairn cluster accept-loss"), reachable < 2) << why;
   }
 }
 

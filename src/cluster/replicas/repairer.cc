@@ -95,7 +95,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
   void FitSourcesTo(const consensus::Configuration& members) {
     const Dependencies& with = owner_->dependencies_;
     for (const consensus::Member& member : members.members()) {
-      if (member.node == with.self || std::ranges::count(sources_, member.node) > 0) continue;
+      if (member.node == with.self || std::ranges::contains(sources_, member.node)) continue;
       sources_.insert(std::ranges::find(sources_, kArchive), member.node);
     }
 

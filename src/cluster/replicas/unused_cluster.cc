@@ -25,9 +25,7 @@ absl::StatusOr<bool> MayBeUnused(env::FileSystem& fs, const broker::DataDirector
   const auto topics = fs.List(env::JoinPath(directory.path(), "topics"));
   if (absl::IsNotFound(topics.status())) return true;
   CAIRN_RETURN_IF_ERROR(topics.status());
-  const auto is_topic = [](const env::DirectoryEntry& entry) {
-    return entry.name.find('~') != std::string::npos;
-  };
+  const auto is_topic = [](const env::DirectoryEntry& entry) { return entry.name.contains('~'); };
   return std::ranges::count_if(*topics, is_topic) <= 1;
 }
 

@@ -79,7 +79,7 @@ std::string_view ReasonForTransfer(const GroupView& view, const GroupTarget& tar
     if (own->second.unfit_to_lead) return "the leader is starting, and serves no Kafka client";
     if (own->second.disk_trouble) return "the leader has a full or failing disk";
   }
-  if (std::ranges::find(target.voters, view.leader) == target.voters.end()) {
+  if (!std::ranges::contains(target.voters, view.leader)) {
     return "the metadata no longer assigns a vote to the leader";
   }
   return "the preferred leader is in sync";

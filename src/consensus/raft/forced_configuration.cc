@@ -63,7 +63,7 @@ absl::StatusOr<bool> Force(const ForcedConfiguration& forced, const CoreState& s
   const bool is_intact =
       !damaged && state.lost_term == Term() && state.last_index >= state.forgot_up_to;
   const bool survives =
-      forced.self != forced.dropped && std::ranges::count(forced.voters, forced.self) > 0;
+      forced.self != forced.dropped && std::ranges::contains(forced.voters, forced.self);
   if (!is_intact || !survives) return false;
   return DropVoter(forced, state, store, group);
 }

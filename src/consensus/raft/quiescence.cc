@@ -12,7 +12,7 @@ std::vector<NodeId> Quiescence::NoteChange() {
 }
 
 void Quiescence::NoteReliance(NodeId peer) {
-  if (std::ranges::find(relying_, peer) == relying_.end()) relying_.push_back(peer);
+  if (!std::ranges::contains(relying_, peer)) relying_.push_back(peer);
 }
 
 void Quiescence::CallWatcher() {

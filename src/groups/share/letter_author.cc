@@ -66,7 +66,7 @@ absl::Status CheckLetterAuthor(const cluster::GroupSettings& settings, const std
       std::make_shared<const std::vector<std::string>>(author.principals)};
   const bool is_known = !caller.address.empty();
 
-  if (is_known ? !may_read(caller, topic) : std::ranges::count(author.topics, topic) == 0)
+  if (is_known ? !may_read(caller, topic) : !std::ranges::contains(author.topics, topic))
     return Denied(author, "read the failed jobs");
   if (is_known && !may_write(caller, std::string(TextOf(settings, cluster::kDeadLetterTopic))))
     return Denied(author, "write to it");

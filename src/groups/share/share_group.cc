@@ -269,7 +269,7 @@ void ShareGroup::Exchange(const ShareExchangeCall& call, AnswerDone<ShareExchang
   const bool is_admitted = AdmitCall(call);
   if (!is_admitted) return done(ShareExchangeAnswer{ErrorCode::kCoordinatorLoading});
 
-  if (std::ranges::count(call.steps, 0, &ShareStep::session) > 0) {
+  if (std::ranges::contains(call.steps, 0, &ShareStep::session)) {
     last_worker_ms_ = conditions_.now_ms;
   }
   MeasureRoom();

@@ -17,8 +17,7 @@ using kafka::ErrorCode;
 bool IsAsked(const DescribeLogDirsRequest& request, std::string_view topic, int32_t partition) {
   if (!request.topics) return true;
   return std::ranges::any_of(*request.topics, [&](const DescribeLogDirsRequest::Topic& asked) {
-    return asked.name == topic &&
-           std::ranges::find(asked.partitions, partition) != asked.partitions.end();
+    return asked.name == topic && std::ranges::contains(asked.partitions, partition);
   });
 }
 

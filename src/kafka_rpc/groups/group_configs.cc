@@ -30,7 +30,7 @@ absl::StatusOr<cluster::ConfigureGroup> PlanGroupEdits(const operations::Context
   }
   for (const ConfigEdit& edit : group.edits) {
     const bool known =
-        std::ranges::count(cluster::kGroupSettings, edit.name, &cluster::GroupSetting::name) > 0;
+        std::ranges::contains(cluster::kGroupSettings, edit.name, &cluster::GroupSetting::name);
     if (edit.operation == ConfigOperation::kDelete) {
       // As for topics: tools delete names that they have read elsewhere.
       if (known) command.settings[std::string(edit.name)].reset();

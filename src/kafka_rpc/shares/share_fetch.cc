@@ -267,7 +267,7 @@ class ShareCall : public std::enable_shared_from_this<ShareCall> {
 
   void Respond(groups::ShareResult result) {
     if (call_->abandoned()) return;
-    const bool has_acknowledged = std::ranges::count(result.ack_errors, ErrorCode::kNone) > 0;
+    const bool has_acknowledged = std::ranges::contains(result.ack_errors, ErrorCode::kNone);
     if (result.error != ErrorCode::kNone && result.error != ErrorCode::kRequestTimedOut &&
         !has_acknowledged) {
       return Reject(result.error);

@@ -32,7 +32,7 @@ std::optional<kafka::Refusal> ReadReplicas(const cluster::Metadata& metadata,
     if (node == nullptr || node->state != cluster::NodeState::kActive) {
       return Refused("there is no active " + metadata.NodeText(NodeId(id)));
     }
-    if (std::ranges::find(replicas, node->id) != replicas.end()) {
+    if (std::ranges::contains(replicas, node->id)) {
       return Refused("two replicas of a partition on " + metadata.NodeText(NodeId(id)));
     }
     replicas.push_back(node->id);

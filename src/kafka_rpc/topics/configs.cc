@@ -152,7 +152,7 @@ class ConfigsAnswer {
     }
     // Only by name, for `cairn mirror`: tools that copy all configs would offer them to Kafka.
     const auto add_limit = [&](std::string_view name, int64_t bytes, std::string_view meaning) {
-      if (!resource.names || std::ranges::count(*resource.names, name) == 0) return;
+      if (!resource.names || !std::ranges::contains(*resource.names, name)) return;
       Add({.name = name,
            .value = Keep(base::StrCat(bytes)),
            .read_only = true,

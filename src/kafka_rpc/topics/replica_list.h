@@ -15,9 +15,9 @@ namespace cairn::kafka_rpc {
 // Replicas that are `lagging` are dropped first.
 inline std::vector<NodeId> ListedReplicas(std::vector<NodeId> replicas, NodeId leader,
                                           const std::vector<NodeId>& lagging, size_t factor) {
-  if (leader.value() != 0 && std::ranges::count(replicas, leader) == 0) replicas.push_back(leader);
+  if (leader.value() != 0 && !std::ranges::contains(replicas, leader)) replicas.push_back(leader);
   const auto cost = [&](NodeId node) {
-    return node == leader ? 2 : std::ranges::count(lagging, node) == 0 ? 1 : 0;
+    return node == leader ? 2 : !std::ranges::contains(lagging, node) ? 1 : 0;
   };
   while (replicas.size() > factor) {
     const auto dropped = std::ranges::min_element(replicas.rbegin(), replicas.rend(), {}, cost);

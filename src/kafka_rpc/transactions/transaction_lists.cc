@@ -69,8 +69,7 @@ void Handle(const Services& services, const CallPtr& call,
             const kafka::ListTransactionsRequest& request) {
   kafka::ListTransactionsResponse response;
   for (const std::string_view state : request.states) {
-    if (std::ranges::count(kTransactionStates, state) == 0)
-      response.unknown_states.push_back(state);
+    if (!std::ranges::contains(kTransactionStates, state)) response.unknown_states.push_back(state);
   }
   std::shared_ptr<const RE2> pattern;  // shared with the callback
   if (request.pattern && !request.pattern->empty()) {

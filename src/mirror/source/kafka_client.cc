@@ -46,7 +46,7 @@ absl::Status KafkaClient::Drop(const std::string& address, const absl::Status& e
 std::vector<std::string> KafkaClient::Candidates() const {
   std::vector<std::string> candidates;
   const auto add = [&candidates](const std::string& address) {
-    if (!address.empty() && std::ranges::count(candidates, address) == 0) {
+    if (!address.empty() && !std::ranges::contains(candidates, address)) {
       candidates.push_back(address);
     }
   };

@@ -41,7 +41,7 @@ void WriteMoves(const cluster::Metadata& metadata, const std::vector<BalanceRepo
 
 void WriteOutlook(const BalanceReport::Outlook& outlook, v1::NodeBalance& to) {
   const NodeId node(to.id());
-  to.set_unstable(std::ranges::count(outlook.unstable, node) > 0);
+  to.set_unstable(std::ranges::contains(outlook.unstable, node));
   const auto exposure = std::ranges::find(outlook.exposures, node, &BalanceReport::Exposure::node);
   if (exposure == outlook.exposures.end()) return;
   v1::NodeExposure& row = *to.mutable_if_lost();

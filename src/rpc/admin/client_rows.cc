@@ -45,7 +45,7 @@ bool Matches(const Request& request, const ListingNode& node, const port::Client
     return part.empty() || !std::ranges::search(text, part, {}, lower, lower).empty();
   };
   const auto has_name = [](const std::vector<std::string>& names, const std::string& name) {
-    return std::ranges::find(names, name) != names.end();
+    return std::ranges::contains(names, name);
   };
   const bool has_topic = request.topic().empty() || has_name(row.produces_to, request.topic()) ||
                          has_name(row.consumes_from, request.topic());

@@ -16,7 +16,7 @@ absl::StatusOr<std::vector<FindOffsetsCall::Place>> PlacesOf(
   for (const int32_t partition : partitions) {
     CAIRN_RETURN_IF_ERROR(context.broker.FindPartition(topic, PartitionId(partition)).status());
     const FindOffsetsCall::Place place{topic, partition};
-    if (std::ranges::find(places, place) == places.end()) places.push_back(place);
+    if (!std::ranges::contains(places, place)) places.push_back(place);
   }
   for (int32_t partition = 0; partitions.empty() && partition < info.partition_count; ++partition) {
     places.push_back({topic, partition});

@@ -205,7 +205,7 @@ absl::StatusOr<int32_t> ApplyGaps(Call& call) {
   const auto applied = base::ItemsOf(call.table.applied_gaps(), ",");
   int64_t last = call.table.last_id();
   for (const std::string_view label : base::ItemsOf(call.gaps, ",")) {
-    if (std::ranges::count(applied, label) == 0) last += broker::kSchemaIdGap;
+    if (!std::ranges::contains(applied, label)) last += broker::kSchemaIdGap;
   }
   if (last >= INT32_MAX) return ApiError(ApiCode::kNotPermitted, "The schema IDs are exhausted");
   if (last > call.table.last_id()) call.PutLastId(static_cast<int32_t>(last), call.gaps);

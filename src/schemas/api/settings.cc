@@ -65,14 +65,14 @@ absl::StatusOr<std::string> ReadSetting(const Call& call, const SettingKind& kin
       Member(body, body.contains(kind.in_request) ? kind.in_request : kind.in_response);
   if (given.is_null() && body.contains("normalize")) return "";
   std::string value = given.is_string() ? absl::AsciiStrToUpper(given.get<std::string>()) : "";
-  if (std::ranges::count(base::ItemsOf(kind.values, ","), value) > 0) return value;
+  if (std::ranges::contains(base::ItemsOf(kind.values, ","), value)) return value;
   return ApiError(kind.invalid, "Invalid ", kind.in_request, "; expected one of ", kind.values);
 }
 
 }  // namespace
 
 bool IsCompatibilityLevel(std::string_view name) {
-  return std::ranges::count(base::ItemsOf(kLevelSetting.values, ","), name) > 0;
+  return std::ranges::contains(base::ItemsOf(kLevelSetting.values, ","), name);
 }
 
 Reply GetSetting(Call& call) {

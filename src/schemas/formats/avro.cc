@@ -25,7 +25,7 @@ constexpr size_t kMaxAvroNameBytes = 1024;  // each type stores its full name
 bool IsAvroPrimitive(std::string_view name) {
   constexpr std::array<std::string_view, 8> kNames = {"null",  "boolean", "int",   "long",
                                                       "float", "double",  "bytes", "string"};
-  return std::ranges::count(kNames, name) > 0;
+  return std::ranges::contains(kNames, name);
 }
 
 // Avro's Java library also accepts letters beyond ASCII.
@@ -295,7 +295,7 @@ class AvroPrinter {
   }
   void CopyOthers(const AvroJson& from, std::initializer_list<std::string_view> known) {
     for (const auto& member : from.items()) {
-      if (std::ranges::count(known, member.key()) == 0) AppendMember(member.key(), member.value());
+      if (!std::ranges::contains(known, member.key())) AppendMember(member.key(), member.value());
     }
   }
 

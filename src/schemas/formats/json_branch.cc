@@ -167,7 +167,7 @@ absl::Status ForEachBranch(const JsonSchemaGraph& graph, const Conjunction& sche
       partials.emplace_back(partial).open.push_back(&next[i]);
     }
     if (next.is_array() || next == false) continue;
-    if (next.is_object() && std::ranges::count(partial.taken, &next) == 0) {
+    if (next.is_object() && !std::ranges::contains(partial.taken, &next)) {
       partial.taken.push_back(&next);
       if (graph.targets.contains(&next)) partial.open.push_back(graph.targets.at(&next));
       if (const Json* const parts = FindKeyword(next, "allOf")) {

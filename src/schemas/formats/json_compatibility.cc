@@ -139,7 +139,7 @@ class JsonComparison {
       const Json& choices = KeywordOrEmpty(*schema, "oneOf");
       if (!budget_.Spend(choices.size()).ok()) return false;
       const auto taken = std::find_if(choices.begin(), choices.end(), [&](const Json& choice) {
-        return std::ranges::count(writer.schemas, &choice) > 0;
+        return std::ranges::contains(writer.schemas, &choice);
       });
       for (auto other = choices.begin(); taken != choices.end() && other != choices.end();
            ++other) {

@@ -204,7 +204,7 @@ bool AllowedByKafka(const std::vector<AclRule>& rules, const AclRequest& request
   bool allowed = false;
   for (const AclRule& rule : rules) {
     if (rule.resource != request.resource || !rule.Covers(request.name) ||
-        std::ranges::count(request.principals, rule.principal) == 0 ||
+        !std::ranges::contains(request.principals, rule.principal) ||
         (rule.host != "*" && rule.host != request.host)) {
       continue;
     }

@@ -90,9 +90,7 @@ bool AclRule::Covers(std::string_view resource_name) const {
   return prefixed ? resource_name.starts_with(name) : name == "*" || name == resource_name;
 }
 
-bool AclRule::HasLiteralStar() const {
-  return name.find('*') != std::string::npos && (prefixed || name != "*");
-}
+bool AclRule::HasLiteralStar() const { return name.contains('*') && (prefixed || name != "*"); }
 
 std::string AclRule::ShownName() const {
   if (!HasLiteralStar()) return name + (prefixed ? "*" : "");
@@ -108,7 +106,7 @@ absl::Status Validate(const AclRule& rule) {
     return absl::InvalidArgumentError(
         base::StrCat("the name of the cluster resource must be ", kClusterResourceName));
   }
-  if (rule.principal.find(':') == std::string::npos) {
+  if (!rule.principal.contains(':')) {
     return absl::InvalidArgumentError(
         base::StrCat("the principal must be TYPE:NAME, such as User:", rule.principal));
   }

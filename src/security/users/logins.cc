@@ -27,8 +27,8 @@ std::string NetworkOf(std::string_view address) {
   const auto ip = parts.ok() ? casbin::ParseIp(parts->host) : std::nullopt;
   if (!ip) return std::string(address);
   const std::string bytes(ip->begin(), ip->end());
-  const bool is_ipv4 = parts->host.find(':') == std::string::npos ||
-                       bytes.starts_with(std::string(10, '\0') + "\xff\xff");
+  const bool is_ipv4 =
+      !parts->host.contains(':') || bytes.starts_with(std::string(10, '\0') + "\xff\xff");
   return is_ipv4 ? bytes : bytes.substr(0, 8);
 }
 

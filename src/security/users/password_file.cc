@@ -11,7 +11,7 @@ absl::StatusOr<std::string> ReadPasswordFile(env::FileSystem& fs, const std::str
   constexpr uint64_t kMaxFileBytes = 4 * kMaxPasswordBytes;  // in UTF-16, with an end of line
   CAIRN_ASSIGN_OR_RETURN(std::string password, env::ReadTextFile(fs, path, kMaxFileBytes));
   while (password.ends_with('\n')) password.pop_back();
-  if (password.find('\n') != std::string::npos) {
+  if (password.contains('\n')) {
     return absl::InvalidArgumentError(
         base::StrCat(path, " has more than one line; it must contain only the password"));
   }

@@ -17,7 +17,7 @@ absl::Status ValidateUserName(std::string_view name) {
   if (steers || !base::IsUtf8(name)) {
     return absl::InvalidArgumentError("a user name must be UTF-8 without control characters");
   }
-  if (name.find(':') != std::string_view::npos) {
+  if (name.contains(':')) {
     return absl::InvalidArgumentError(
         "a user name must not contain a colon, which HTTP Basic authentication does not allow");
   }

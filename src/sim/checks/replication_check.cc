@@ -127,7 +127,7 @@ void ReplicationCheck::CheckInSyncLists(const Machine& leader, const Key& key) {
     if (!IsInTouch(asked) || asked.ended()) continue;
     world_.coverage.Reached("lagging-in-sync-list");
     const auto lagging = asked.node().LaggingReplicas(group, leader.node().id());
-    if (std::ranges::count(lagging, std::get<NodeId>(key)) > 0) continue;
+    if (std::ranges::contains(lagging, std::get<NodeId>(key))) continue;
     return world_.Find(base::StrCat(Describe(key), ", and ", asked.name(), " lists it as in sync"));
   }
 }

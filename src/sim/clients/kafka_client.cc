@@ -213,7 +213,7 @@ int16_t KafkaClient::AnyVersion(kafka::ApiKey api) {
 void KafkaClient::ExpectRetriable(std::string_view api, int16_t error) {
   last_error_ = base::StrCat(api, " at ", address_, " returned error ", error);
   world_.Note(base::StrCat(name_, ": ", last_error_));
-  if (std::ranges::count(kRetriableErrors, static_cast<kafka::ErrorCode>(error)) == 0) {
+  if (!std::ranges::contains(kRetriableErrors, static_cast<kafka::ErrorCode>(error))) {
     Fail(base::StrCat(last_error_, ", after which clients do not retry"));
   }
 }

@@ -119,7 +119,7 @@ void LossWriter::NoteLoss(const cluster::LossDecision& named) {
     const bool may_be_partial =
         !record.transactional_id.empty() && !named.archived_end &&
         (!named.transactions_error.empty() ||
-         std::ranges::count(named.transactions, record.transactional_id) > 0);
+         std::ranges::contains(named.transactions, record.transactional_id));
     if (record.expected == Expected::kPresent &&
         (may_be_partial || record.offset >= named.committed_end()))
       record.expected = Expected::kEither;

@@ -194,7 +194,7 @@ bool Operators::IsStranded(const Machine& machine) const {
       cluster_.Belongs(machine) && machine.node().controller_replica() != nullptr;
   if (addresses.empty() || has_joined) return false;
   return std::ranges::none_of(cluster_.InService(), [&](size_t other) {
-    return std::ranges::count(addresses, cluster_.machine(other).address()) > 0;
+    return std::ranges::contains(addresses, cluster_.machine(other).address());
   });
 }
 

@@ -228,7 +228,7 @@ TEST_P(OldLogTest, ANodeThatIsTakenAgainHasToBeginWithAnEmptyLog) {
   ASSERT_TRUE(RunLonger([&] { return cluster_.Unsettled(true).empty(); }))
       << cluster_.Unsettled(true);
   const std::string finding = FindingAbout(machine);
-  EXPECT_EQ(finding.find("k is \"old\"") == std::string::npos, GetParam()) << finding;
+  EXPECT_EQ(!finding.contains("k is \"old\""), GetParam()) << finding;
   EXPECT_EQ(Has(machine, "k").empty(), GetParam());
   EXPECT_FALSE(Has(machine, "clock").empty());
 }

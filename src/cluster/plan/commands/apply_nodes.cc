@@ -196,7 +196,7 @@ ApplyResult ApplyTo(Metadata& metadata, const LeaseStop& c) {
     return CommandResult{};
   }
   for (const NodeId other : NodesWithStopLeases(metadata, c.time_ms)) {
-    if (other == c.node || std::ranges::count(c.others, other) > 0) continue;
+    if (other == c.node || std::ranges::contains(c.others, other)) continue;
     return absl::AbortedError(
         base::StrCat(metadata.NodeText(other), " has just taken a stop lease; try again"));
   }

@@ -32,7 +32,7 @@ const NodeInfo* FindNodeWithout(const Metadata& metadata, const Feature& feature
   for (const auto& [id, node] : metadata.nodes) {
     if (!node.may_connect() || LevelOf(node.description) >= feature.level) continue;
     if (is_used && node.state != NodeState::kActive) continue;
-    if (std::ranges::count(without, id) == 0 && !metadata.IsReplaced(node)) return &node;
+    if (!std::ranges::contains(without, id) && !metadata.IsReplaced(node)) return &node;
   }
   return nullptr;
 }

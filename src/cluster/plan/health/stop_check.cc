@@ -50,7 +50,7 @@ StopCheck CheckStop(const std::vector<VotingGroup>& groups, NodeId node,
   Count lost;
   for (const VotingGroup& group : groups) {
     if (!group.led) {
-      if (std::ranges::count(group.replicas, node) > 0) leaderless.Add(group.name);
+      if (std::ranges::contains(group.replicas, node)) leaderless.Add(group.name);
       continue;
     }
     const bool votes =
@@ -63,7 +63,7 @@ StopCheck CheckStop(const std::vector<VotingGroup>& groups, NodeId node,
     for (const Voter& voter : group.voters) {
       if (voter.node == node || !voter.keeps_up) continue;
       ++others;
-      if (std::ranges::count(stopping, voter.node) > 0) about_to_stop.push_back(voter.node);
+      if (std::ranges::contains(stopping, voter.node)) about_to_stop.push_back(voter.node);
     }
 
     if (group.voters.size() - 1 < majority) {

@@ -212,7 +212,7 @@ absl::Status CheckQueueReads(const GroupSettings& settings, std::string_view top
         topic, " is the dead-letter topic of this queue; `cairn queue redrive` retries its jobs"));
   }
   const std::vector<std::string> declared = DeclaredTopics(settings);
-  if (declared.empty() || std::ranges::count(declared, topic) > 0) return absl::OkStatus();
+  if (declared.empty() || std::ranges::contains(declared, topic)) return absl::OkStatus();
   return absl::FailedPreconditionError(
       base::StrCat("this queue is not declared on the topic ", topic,
                    "; `cairn queue set --topics` changes its topics"));
@@ -257,7 +257,7 @@ absl::Status Change(GroupSettingsTable& table, const ConfigureGroup& command) {
     return absl::InvalidArgumentError(
         base::StrCat(heartbeat.name, " must be less than ", session.name));
   }
-  if (std::ranges::count(DeclaredTopics(settings), TextOf(settings, kDeadLetterTopic)) > 0) {
+  if (std::ranges::contains(DeclaredTopics(settings), TextOf(settings, kDeadLetterTopic))) {
     return absl::InvalidArgumentError("a queue cannot read its own dead-letter topic");
   }
 

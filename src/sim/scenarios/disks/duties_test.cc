@@ -122,11 +122,11 @@ class DutiesTest : public TopicsTest, public testing::WithParamInterface<Lasting
 
   // A replica that is closed does no work at all. Only the node's first such partition is named.
   bool NamesClosedReplica(const std::string& said, const std::string& topic) {
-    if (topic.empty()) return said.find("its metadata is frozen") != std::string::npos;
+    if (topic.empty()) return said.contains("its metadata is frozen");
     if (topic == "gone") return false;
     const auto hosted = cluster_.machine(0).node().host().Find(Find(topic).group(0));
     const bool is_closed = hosted->replica == nullptr || hosted->replica->closed();
-    return is_closed && said.find("it closed partition") != std::string::npos;
+    return is_closed && said.contains("it closed partition");
   }
 
   static constexpr int kRecords = 32;

@@ -25,7 +25,7 @@ class QuorumAttack : public QuorumSimTest {
     std::vector<size_t> numbers;
     while (numbers.size() < count) {
       const auto number = static_cast<size_t>(world_.Between(1, 5));
-      if (std::ranges::count(numbers, number) == 0) numbers.push_back(number);
+      if (!std::ranges::contains(numbers, number)) numbers.push_back(number);
     }
     return numbers;
   }
@@ -54,7 +54,7 @@ class QuorumAttack : public QuorumSimTest {
   // From all machines that are not in `together`.
   void Isolate(size_t number, const std::vector<size_t>& together) {
     for (size_t other = 0; other < cluster_.size(); ++other) {
-      if (other == number || std::ranges::count(together, other) > 0) continue;
+      if (other == number || std::ranges::contains(together, other)) continue;
       world_.network.CutBoth(cluster_.machine(number).host(), cluster_.machine(other).host());
     }
   }

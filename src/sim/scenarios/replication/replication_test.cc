@@ -295,12 +295,12 @@ class ReplacementTest : public ReplicationTest {
   void PutForeignObjects() {
     const auto objects = world_.store.Objects();
     for (const auto& [name, content] : objects) {
-      if (name.find("/topics/t~") == std::string::npos) continue;
-      if (name.find("/0/") != std::string::npos) world_.store.Delete(name, [](const auto&) {});
+      if (!name.contains("/topics/t~")) continue;
+      if (name.contains("/0/")) world_.store.Delete(name, [](const auto&) {});
     }
     for (const auto& [name, content] : objects) {
       const size_t partition = name.find("/1/");
-      if (name.find("/topics/t~") == std::string::npos || partition == std::string::npos) continue;
+      if (!name.contains("/topics/t~") || partition == std::string::npos) continue;
       env::SliceBuffer buffer;
       buffer.Append(content);
       world_.store.Put(std::string(name).replace(partition, 3, "/0/"), buffer.Take(),
