@@ -46,8 +46,8 @@ absl::StatusCode CodeOf(const error_code& error) {
       return absl::StatusCode::kCancelled;
     case EADDRINUSE:
       return absl::StatusCode::kAlreadyExists;
-    case EADDRNOTAVAIL:
-      return absl::StatusCode::kInvalidArgument;
+    case EADDRNOTAVAIL:  // the interface may not be up yet, or all local ports are in use
+      return absl::StatusCode::kUnavailable;
     case EACCES:
     case EPERM:
       return absl::StatusCode::kPermissionDenied;

@@ -83,6 +83,15 @@ TEST(LifecycleTest, SaysThatThePortIsInUse) {
   EXPECT_THAT(second.err, HasSubstr("rpc-port"));
 }
 
+// A service manager does not repeat a start that has ended with 2.
+TEST(LifecycleTest, AnAddressThatIsNotUpYetIsNoErrorOfTheConfiguration) {
+  const ScratchDir scratch;
+  const auto server = RunCommand(Cairn({"server", "--data-dir", scratch / "data", "--insecure",
+                                        "--rpc-port", "0", "--bind-addr", "192.0.2.1:0"}));
+  EXPECT_EQ(server.exit_code, 1);
+  EXPECT_THAT(server.err, HasSubstr("Cannot assign requested address"));
+}
+
 TEST(LifecycleTest, SaysThatTheDataDirectoryIsInUse) {
   const ScratchDir scratch;
   ServerProcess first(scratch / "data");
