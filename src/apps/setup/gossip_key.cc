@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "apps/setup/node_changes.h"
+#include "base/printable.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 
@@ -15,15 +16,19 @@ absl::StatusOr<KeysInfo> ChangeKeysOfAll(const ClusterDirectory& directory, Admi
   const auto expected = static_cast<int32_t>(directory.nodes().size());
   if (keys.members > expected) {
     return absl::FailedPreconditionError(base::StrCat(
-        "the gossip key is not rotated: gossip has ", keys.members, " members but the directory ",
-        expected, ", and all would get the new key; find the others with `cairn cluster members`, ",
+        "the rotation of the gossip key is not complete: gossip has ", keys.members,
+        " members but the directory ", expected,
+        ", and all would get the new key; find the others with `cairn cluster members`, ",
         "stop them or block their traffic in both directions, and repeat the command"));
   }
   const int32_t succeeded = keys.answers - keys.errors;
   if (succeeded == expected) return keys;
-  return absl::FailedPreconditionError(
-      base::StrCat("the gossip key is not rotated: only ", succeeded, " of ", expected,
-                   " members took part; see `cairn cluster members`, and repeat the command"));
+  std::string reasons;
+  for (const auto& [member, message] : keys.messages)
+    reasons += base::Printable(base::StrCat("; ", member, ": ", message));
+  return absl::FailedPreconditionError(base::StrCat(
+      "the rotation of the gossip key is not complete: only ", succeeded, " of ", expected,
+      " members took part", reasons, "; see `cairn cluster members`, and repeat the command"));
 }
 
 }  // namespace
