@@ -32,7 +32,7 @@ def connect(port: int, login: Sequence[str]) -> KafkaClient:
     return KafkaClient(port, flags.get("--user"), password, tls)
 
 
-def force_snapshot(nodes: list["Node"], login: Sequence[str] = ()) -> None:
+def force_snapshot(nodes: list[Node], login: Sequence[str] = ()) -> None:
     """Sets and removes quotas until each of the nodes has written a new metadata snapshot.
     The settings end as they began."""
 
@@ -61,11 +61,11 @@ def force_snapshot(nodes: list["Node"], login: Sequence[str] = ()) -> None:
     raise AssertionError("a node has written no metadata snapshot")
 
 
-def topics_of(cluster: "Cairn") -> tuple[str, str]:
+def topics_of(cluster: Cairn) -> tuple[str, str]:
     return f"aged-{cluster.name}-trimmed", f"aged-{cluster.name}-recreated"
 
 
-def write_history(cluster: "Cairn", nodes: list["Node"]) -> None:
+def write_history(cluster: Cairn, nodes: list[Node]) -> None:
     """Afterwards, a node that acts on its snapshot loses records of both topics, which `verify` notices."""
     trimmed, recreated = topics_of(cluster)
     cluster.run(
@@ -81,7 +81,7 @@ def write_history(cluster: "Cairn", nodes: list["Node"]) -> None:
     cluster.run("topic", "delete-records", trimmed, "--before", str(TRIMMED), "--yes")
 
 
-def age(cluster: "Cairn") -> None:
+def age(cluster: Cairn) -> None:
     write_history(cluster, cluster.nodes)
     if len(cluster.nodes) >= 3:  # a smaller cluster would lose its quorum
         cluster.replace(cluster.nodes[-1])
@@ -91,7 +91,7 @@ def age(cluster: "Cairn") -> None:
     verify(cluster)
 
 
-def verify(cluster: "Cairn") -> None:
+def verify(cluster: Cairn) -> None:
     for topic, expected in zip(topics_of(cluster), (RECORDS[TRIMMED:], RECORDS), strict=True):
         found = cluster.run("consume", topic, "--linearizable").split()
         assert found == expected, (

@@ -174,7 +174,7 @@ class Cairn:
         self.mirror_source = source
         return login if "--from" in words else ("--from", source, *login)
 
-    def attempt(self, *words: str, stdin: str = "") -> "subprocess.CompletedProcess[str]":
+    def attempt(self, *words: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
         return subprocess.run(
             self.command(*words), input=stdin, capture_output=True, text=True, env=self.lab.environment, check=False
         )

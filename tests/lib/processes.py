@@ -10,16 +10,14 @@ import subprocess
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
 
-Result = TypeVar("Result")
 LIMIT_S = 120  # for each wait
 ENVIRONMENT = {
     name: value for name, value in os.environ.items() if not name.startswith("CAIRN_") or name == "CAIRN_DEBUG_CHECKS"
 }
 
 
-def wait_until(condition: Callable[[], Result], what: str, limit_s: float = LIMIT_S) -> Result:
+def wait_until[Result](condition: Callable[[], Result], what: str, limit_s: float = LIMIT_S) -> Result:
     """Returns the first true result."""
     deadline = time.monotonic() + limit_s
     pause_s = 0.02

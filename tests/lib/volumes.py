@@ -189,7 +189,7 @@ class Volume:
             try:
                 with path.open("rb") as file:
                     os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-            except (FileNotFoundError, IsADirectoryError):
+            except FileNotFoundError, IsADirectoryError:
                 continue  # a running server deletes files
 
     def lift_limits(self) -> None:

@@ -86,7 +86,7 @@ class Group(threading.Thread):
         while True:
             try:
                 self.commit_through(random.choice(self.cluster.ports))
-            except (OSError, AssertionError):
+            except OSError, AssertionError:
                 pass  # the node is restarting
             time.sleep(0.2)
 

@@ -1,12 +1,11 @@
 """Starts and stops one node."""
 
-from __future__ import annotations
-
 import os
 import select
 import subprocess
 import tempfile
 from pathlib import Path
+from typing import Self
 
 PROGRAM = Path(__file__).parent / "server/bin/cairn"
 TIMEOUT_SECONDS = 60
@@ -79,7 +78,7 @@ class Node:
             self._process.kill()
         self._directory.cleanup()
 
-    def __enter__(self) -> Node:  # noqa: PYI034 - typing.Self requires Python 3.11
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -301,7 +301,7 @@ def main(cairn, installed, seed):
     with Lab(cairn) as lab:
         try:
             failures += Run(lab, clients).cross(rows)
-        except (AssertionError, SystemExit):
+        except AssertionError, SystemExit:
             for log in lab.directory.glob("*.log"):
                 print(log.name, *re.findall(r".*(?i:warn|error).*", log.read_text())[-5:], sep="\n")
             raise
