@@ -13,7 +13,7 @@ from servers import start_cairn
 NODES = range(3)
 TOOLS = ROOT / "build/compare"
 KAFKA_JARS = str(ROOT / "build/kafka-clients/mvn/*")
-NATS_SERVER = "github.com/nats-io/nats-server/v2@v2.15.3"
+NATS_SERVER = "github.com/nats-io/nats-server/v2@v2.15.4"
 # Those of kafka-server-start.sh.
 JVM_FLAGS = [
     "-Xms1G",

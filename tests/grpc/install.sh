@@ -10,10 +10,10 @@ export API
 # build_go DIRECTORY CLIENT - there, with what protoc makes of the API.
 build_go() {
   local module=cairn/grpc-clients options
-  cp -r "$sources/go/." "$1"
+  cp -R "$sources/go/." "$1"
   cd "$1"
   go build -o bin/ google.golang.org/protobuf/cmd/protoc-gen-go google.golang.org/grpc/cmd/protoc-gen-go-grpc \
-    connectrpc.com/connect/cmd/protoc-gen-connect-go
+    connectrpc.com/connect/v2/cmd/protoc-gen-connect-go
   options=module=$module,Mlog/v1/log.proto=$module/logv1
   PATH=$1/bin:$PATH protoc -I "$API" log/v1/log.proto --go_out=. "--go_opt=$options" \
     --go-grpc_out=. "--go-grpc_opt=$options" --connect-go_out=. "--connect-go_opt=$options"
@@ -33,7 +33,7 @@ install_client() {
     case $manager in
       python3)
         cmp -s "$sources/python/requirements.txt" "$directory/.installed" && exit
-        python3 -m venv "$directory"
+        python3 -m venv --clear "$directory"
         "$directory/bin/pip" install -r "$sources/python/requirements.txt"
         cp "$sources/python/requirements.txt" "$directory/.installed"
         ;;
@@ -44,6 +44,7 @@ install_client() {
         cat "$sources"/java/* "$API/log/v1/log.proto" | cmp -s - "$directory/.installed" && exit
         cp "$sources"/java/* "$directory"
         cd "$directory"
+        rm -rf target # other versions would stay on the class path
         mvn -B "-Dapi=$API" -DoutputDirectory=target/jars compile dependency:copy-dependencies
         cat "$sources"/java/* "$API/log/v1/log.proto" >.installed
         ;;

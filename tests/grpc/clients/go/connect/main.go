@@ -7,13 +7,16 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
+	"connectrpc.com/connect/v2/connectproto"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/protobuf/types/known/emptypb"
@@ -45,8 +48,12 @@ func httpClient(address, certificates string, two bool) (*http.Client, string) {
 	return &http.Client{Transport: transport}, "https://" + address
 }
 
-func request(topic string, value []byte) *connect.Request[logv1.ProduceRequest] {
-	return connect.NewRequest(&logv1.ProduceRequest{Topic: topic, Record: &logv1.Record{Value: value}})
+func logClient(client *http.Client, url string, options ...connecthttp.Option) logv1connect.LogClient {
+	return logv1connect.NewLogClient(connect.NewClient(connecthttp.NewTransport(client, url, options...)))
+}
+
+func request(topic string, value []byte) *logv1.ProduceRequest {
+	return &logv1.ProduceRequest{Topic: topic, Record: &logv1.Record{Value: value}}
 }
 
 // As gRPC writes it.
@@ -58,12 +65,12 @@ func codeName(err error) string {
 }
 
 func reason(err error) string {
-	failure, ok := err.(*connect.Error)
+	failure, ok := errors.AsType[*connect.Error](err)
 	if !ok {
 		return ""
 	}
 	for _, detail := range failure.Details() {
-		if info, ok := must(detail.Value()).(*errdetails.ErrorInfo); ok {
+		if info, ok := must(connectproto.UnmarshalErrorDetail(detail)).(*errdetails.ErrorInfo); ok {
 			return info.Reason
 		}
 	}
@@ -76,40 +83,33 @@ func thereAndBack(ctx context.Context, log logv1connect.LogClient, value []byte)
 	if err != nil {
 		return err.Error()
 	}
-	read, err := log.Consume(ctx, connect.NewRequest(&logv1.ConsumeRequest{Topic: "large", Offset: written.Msg.Offset}))
+	read, err := log.Consume(ctx, &logv1.ConsumeRequest{Topic: "large", Offset: written.Offset})
 	if err != nil {
 		return err.Error()
 	}
-	if !bytes.Equal(read.Msg.Record.Value, value) {
+	if !bytes.Equal(read.Record.Value, value) {
 		return "another value"
 	}
 	return len(value)
 }
 
 func produceStream(ctx context.Context, log logv1connect.LogClient, topic string) (inOrder int) {
-	stream := log.ProduceStream(ctx)
+	stream := must(log.ProduceStream(ctx))
 	go func() {
 		for i := 1; i <= 1000; i++ {
-			if stream.Send(request(topic, fmt.Append(nil, "value ", i)).Msg) != nil {
+			if stream.Send(request(topic, fmt.Append(nil, "value ", i))) != nil {
 				return // Receive says why
 			}
 		}
-		stream.CloseRequest()
+		stream.CloseSend()
 	}()
 	for i := uint64(1); i <= 1000; i++ {
 		if must(stream.Receive()).Offset == i {
 			inOrder++
 		}
 	}
-	must(0, stream.CloseResponse())
+	must(0, stream.Close())
 	return inOrder
-}
-
-func receive[T any](stream *connect.ServerStreamForClient[T]) *T {
-	if !stream.Receive() {
-		panic(stream.Err())
-	}
-	return stream.Msg()
 }
 
 func main() {
@@ -118,76 +118,74 @@ func main() {
 		certificates = os.Args[3]
 	}
 	http2, url := httpClient(address, certificates, true)
-	log := logv1connect.NewLogClient(http2, url, connect.WithGRPC())
+	grpc := connect.NewClient(connecthttp.NewTransport(http2, url, connecthttp.WithGRPC()))
+	log := logv1connect.NewLogClient(grpc)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	seen := map[string]any{"client": "connect-go " + connect.Version}
 
-	seen["produce"] = must(log.Produce(ctx, request(topic, []byte("value 0")))).Msg.Offset
+	seen["produce"] = must(log.Produce(ctx, request(topic, []byte("value 0")))).Offset
 	seen["produce_stream"] = produceStream(ctx, log, topic)
 
 	following, leave := context.WithCancel(ctx)
-	stream := must(log.ConsumeStream(following, connect.NewRequest(&logv1.ConsumeRequest{Topic: topic})))
+	stream := must(log.ConsumeStream(following, &logv1.ConsumeRequest{Topic: topic}))
 	inOrder := 0
 	for i := 0; i <= 1000; i++ {
-		if string(receive(stream).Record.Value) == fmt.Sprint("value ", i) {
+		if string(must(stream.Receive()).Record.Value) == fmt.Sprint("value ", i) {
 			inOrder++
 		}
 	}
 	seen["consume_stream"] = inOrder
 	must(log.Produce(ctx, request(topic, []byte("value 1001"))))
-	seen["follow"] = string(receive(stream).Record.Value)
+	seen["follow"] = string(must(stream.Receive()).Record.Value)
 	leave()
-	stream.Receive()
-	seen["cancel"] = codeName(stream.Err())
+	_, err := stream.Receive()
+	seen["cancel"] = codeName(err)
 
 	beyond := &logv1.ConsumeRequest{Topic: topic, Offset: 5000}
-	_, err := log.Consume(ctx, connect.NewRequest(beyond))
+	_, err = log.Consume(ctx, beyond)
 	seen["beyond_the_end"] = codeName(err)
 	seen["reason"] = reason(err)
 
-	unknown := connect.NewClient[emptypb.Empty, emptypb.Empty](http2, url+"/log.v1.Log/Unknown", connect.WithGRPC())
-	_, err = unknown.CallUnary(ctx, connect.NewRequest(&emptypb.Empty{}))
+	err = grpc.CallUnary(ctx, connect.Spec{Procedure: "/log.v1.Log/Unknown"}, &emptypb.Empty{}, &emptypb.Empty{})
 	seen["unknown_method"] = codeName(err)
 
 	short, end := context.WithTimeout(ctx, 300*time.Millisecond)
 	defer end()
 	// Nothing comes, not even headers: either call may be the one that ends.
-	empty, err := log.ConsumeStream(short, connect.NewRequest(&logv1.ConsumeRequest{Topic: "empty"}))
+	empty, err := log.ConsumeStream(short, &logv1.ConsumeRequest{Topic: "empty"})
 	if err == nil {
-		empty.Receive()
-		err = empty.Err()
+		_, err = empty.Receive()
 	}
 	seen["deadline"] = codeName(err)
 
 	compressible := bytes.Repeat([]byte("a"), 100_000)
 	seen["large"] = thereAndBack(ctx, log, bytes.Repeat([]byte("0123456789abcdef"), 3<<16))
-	seen["gzip"] = thereAndBack(ctx, logv1connect.NewLogClient(http2, url, connect.WithGRPC(), connect.WithSendGzip()), compressible)
+	seen["gzip"] = thereAndBack(ctx, logClient(http2, url, connecthttp.WithGRPC(), connecthttp.WithSendGzip()), compressible)
 
-	type question = grpc_health_v1.HealthCheckRequest
-	type answer = grpc_health_v1.HealthCheckResponse
-	health := connect.NewClient[question, answer](http2, url+grpc_health_v1.Health_Check_FullMethodName, connect.WithGRPC())
-	seen["health"] = must(health.CallUnary(ctx, connect.NewRequest(&question{Service: "log.v1.Log"}))).Msg.Status.String()
-	watching, leave := context.WithCancel(ctx)
-	watcher := connect.NewClient[question, answer](http2, url+grpc_health_v1.Health_Watch_FullMethodName, connect.WithGRPC())
-	watch := must(watcher.CallServerStream(watching, connect.NewRequest(&question{Service: "log.v1.Log"})))
-	seen["watch"] = receive(watch).Status.String()
-	leave()
-	watch.Receive() // until it is over
+	question := &grpc_health_v1.HealthCheckRequest{Service: "log.v1.Log"}
+	var checked, watched grpc_health_v1.HealthCheckResponse
+	must(0, grpc.CallUnary(ctx, connect.Spec{Procedure: grpc_health_v1.Health_Check_FullMethodName}, question, &checked))
+	seen["health"] = checked.Status.String()
+	watch := connect.Spec{Procedure: grpc_health_v1.Health_Watch_FullMethodName, StreamType: connect.StreamTypeServer}
+	changes := must(grpc.CallServerStream(ctx, watch, question))
+	must(0, changes.Receive(&watched))
+	seen["watch"] = watched.Status.String()
+	changes.Close()
 
 	for version, two := range map[string]bool{"http1": false, "http2": true} {
 		client, url := httpClient(address, certificates, two)
-		for name, protocol := range map[string]connect.ClientOption{
-			"connect": connect.WithClientOptions(),
-			"json":    connect.WithProtoJSON(),
-			"web":     connect.WithGRPCWeb(),
+		for name, protocol := range map[string][]connecthttp.Option{
+			"connect": {},
+			"json":    {connecthttp.WithProtoJSON()},
+			"web":     {connecthttp.WithGRPCWeb()},
 		} {
-			log := logv1connect.NewLogClient(client, url, protocol)
+			log := logClient(client, url, protocol...)
 			name += "_" + version
 			seen[name] = thereAndBack(ctx, log, []byte("a value"))
-			_, err := log.Consume(ctx, connect.NewRequest(beyond))
+			_, err := log.Consume(ctx, beyond)
 			seen[name+"_error"] = codeName(err) + " " + reason(err)
-			seen[name+"_gzip"] = thereAndBack(ctx, logv1connect.NewLogClient(client, url, protocol, connect.WithSendGzip()), compressible)
+			seen[name+"_gzip"] = thereAndBack(ctx, logClient(client, url, append(protocol, connecthttp.WithSendGzip())...), compressible)
 		}
 	}
 
