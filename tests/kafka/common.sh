@@ -68,7 +68,7 @@ install_clients() {
     [[ $manager == go || $manager == npm ]] || ! cmp -s "$sources/$list" "$directory/.installed" || exit 0
     case $manager in
       npm) install_node_programs "$sources/node" "$directory" ;;
-      python3) python3 -m venv "$directory" && "$directory/bin/pip" install -r "$sources/python/requirements.txt" ;;
+      python3) python3 -m venv --clear "$directory" && "$directory/bin/pip" install -r "$sources/$list" ;;
       go) (cd "$sources/go" && go build -o "$directory/" ./franz ./sarama ./conformance ./copy ./queues) ;;
       go-tests)
         cd "$sources/go-tests" && go test -c -vet=off -o "$directory/franz-go" github.com/twmb/franz-go/pkg/kgo &&
@@ -76,6 +76,7 @@ install_clients() {
           go test -c -vet=off -tags functional -o "$directory/sarama" github.com/IBM/sarama
         ;;
       mvn | avro | connect | mirrormaker | flink | kafka-tests | streams-tests)
+        rm -f "$directory"/*.jar # other versions would stay on the class path
         mvn -B -f "$sources/$list" dependency:copy-dependencies "-DoutputDirectory=$directory"
         ;;
       make)
