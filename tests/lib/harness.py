@@ -233,7 +233,8 @@ class Cairn:
                 )
             )
         except urllib.error.HTTPError as error:
-            return json.load(error)
+            with error:
+                return json.load(error)
 
     def call_until_ok(self, method: str, request: dict[str, Any]) -> Any:
         """Repeats a call while it fails, as it may while a group coordinator starts."""

@@ -8,6 +8,8 @@ import grpc from "@grpc/grpc-js";
 import loader from "@grpc/proto-loader";
 
 const [address, topic, certificates] = process.argv.slice(2);
+// grpc-js sends the host as the TLS server name, and Node.js rejects an IP address there.
+const target = certificates ? address.replace("127.0.0.1", "localhost") : address;
 const kLimitMs = 60_000;
 const files = ["log/v1/log.proto", "grpc/health/v1/health.proto", "cairn/status/details.proto"];
 const api = grpc.loadPackageDefinition(
@@ -63,7 +65,7 @@ async function thereAndBack(client, value) {
   return record.value.equals(Buffer.from(value)) ? record.value.length : undefined;
 }
 
-const log = new api.log.v1.Log(address, credentials());
+const log = new api.log.v1.Log(target, credentials());
 const seen = { client: `grpc-js ${createRequire(import.meta.url)("@grpc/grpc-js/package.json").version}` };
 
 seen.produce = (await call(log, "Produce", request(topic, "value 0"))).offset;
@@ -109,12 +111,12 @@ const empty = log.ConsumeStream({ topic: "empty" }, limit(300));
 seen.deadline = nameOf(await failure(empty[Symbol.asyncIterator]().next()));
 
 seen.large = await thereAndBack(log, "0123456789abcdef".repeat(3 << 16));
-const compressing = new api.log.v1.Log(address, credentials(), {
+const compressing = new api.log.v1.Log(target, credentials(), {
   "grpc.default_compression_algorithm": grpc.compressionAlgorithms.gzip,
 });
 seen.gzip = await thereAndBack(compressing, "a".repeat(100_000));
 
-const health = new api.grpc.health.v1.Health(address, credentials());
+const health = new api.grpc.health.v1.Health(target, credentials());
 const service = { service: "log.v1.Log" };
 seen.health = (await call(health, "Check", service)).status;
 const watch = health.Watch(service, limit());

@@ -48,20 +48,21 @@
       <version>${kafka.version}</version>
       <classifier>test</classifier>
     </dependency>
+    <!-- These tests parse their parameters out of display names, which JUnit 6 formats differently. -->
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter</artifactId>
-      <version>6.1.3</version>
+      <version>5.14.5</version>
     </dependency>
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter-api</artifactId>
-      <version>6.1.3</version>
+      <version>5.14.5</version>
     </dependency>
     <dependency>
       <groupId>org.junit.platform</groupId>
       <artifactId>junit-platform-launcher</artifactId>
-      <version>6.1.3</version>
+      <version>1.14.5</version>
     </dependency>
     <dependency>
       <groupId>org.javassist</groupId>
