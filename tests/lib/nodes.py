@@ -9,6 +9,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Self
+from urllib.error import HTTPError
 
 import conditions
 from access import open_http
@@ -156,6 +157,9 @@ class Node(Process):
         assert self.is_running(), self.exit_report()
         try:
             self.get("/readyz")
+        except HTTPError as error:
+            error.close()
+            return False
         except OSError:
             return False
         return True
