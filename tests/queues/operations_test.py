@@ -254,7 +254,7 @@ class OperatorTest(QueueTest):
         self.assertEqual(teams.admin.run("queue", "redrive", "shop-later"), "redrove 1 job\n")
 
     def test_dead_letters_wait_when_their_author_loses_a_permission(self):
-        teams = Teams(self.lab, "teams")
+        teams = Teams(self.lab, "authors")
         teams.bulk.run("topic", "create", "bulk-jobs")
         teams.bulk.run("queue", "create", "bulk-jobs", "--topics", "bulk-jobs", "--dead-letters", "bulk-letters")
         for operation, topic in (("write", "bulk-letters"), ("read", "bulk-jobs")):
