@@ -114,7 +114,7 @@ for (const topic of ["by-protobuf", "by-avro", "by-cbor", "by-msgpack"]) {
 
     await page.locator('[name="text"]').fill("customer-2");
     await page.getByLabel("Match").selectOption("field");
-    await page.locator('[name="field"]').fill("customer.name");
+    await page.locator('input[name="field"]').fill("customer.name");
     await page.getByRole("button", { name: "Search", exact: true }).click();
     await page.locator("#records-range", { hasText: "1 record found in all" }).waitFor();
     await page.getByText("Some records could not be decoded").waitFor();
