@@ -234,7 +234,7 @@ test("records are found in all partitions, linked to and saved", async () => {
   await at("1 record found in all");
   await page.locator('[name="text"]').fill("77");
   await page.getByLabel("Match").selectOption("field");
-  await page.locator('[name="field"]').fill("customer.id");
+  await page.locator('input[name="field"]').fill("customer.id");
   await page.getByRole("button", { name: "Search", exact: true }).click();
   await at("1 record found in all");
   assert.match(await rows().first().innerText(), /0\s+2\s[^]*needle-1/);
