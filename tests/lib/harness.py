@@ -174,7 +174,7 @@ class Cairn:
         self.mirror_source = source
         return login if "--from" in words else ("--from", source, *login)
 
-    def attempt(self, *words: str, stdin: str = "") -> "subprocess.CompletedProcess[str]":
+    def attempt(self, *words: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
         return subprocess.run(
             self.command(*words), input=stdin, capture_output=True, text=True, env=self.lab.environment, check=False
         )
@@ -233,7 +233,8 @@ class Cairn:
                 )
             )
         except urllib.error.HTTPError as error:
-            return json.load(error)
+            with error:
+                return json.load(error)
 
     def call_until_ok(self, method: str, request: dict[str, Any]) -> Any:
         """Repeats a call while it fails, as it may while a group coordinator starts."""
