@@ -2,6 +2,7 @@
 // sends and gets.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -34,6 +35,9 @@ struct Request {
   Headers headers = {};           // names in lower case
   security::Principals principals = nullptr;  // of the certificate or the token
   port::ClientActivity activity = {};         // of its connection
+  // As of security::Login, so that a call that waits ends with its token. 0: it has shown none.
+  int64_t token_expires_ms = 0;
+  std::shared_ptr<const std::atomic<bool>> token_withdrawn = nullptr;
 
   // The first header of that name, in lower case; "" when there is none.
   std::string_view Header(std::string_view name) const {

@@ -62,6 +62,8 @@ http::HttpServer::LogIn ServerLogins::ForHttp() const {
                                    request.subject = std::move(login->user);
                                    request.password_changed = login->changed;
                                    request.principals = std::move(login->principals);
+                                   request.token_expires_ms = login->expires_ms;
+                                   request.token_withdrawn = std::move(login->withdrawn);
                                    done(std::move(request));
                                  });
   };

@@ -196,6 +196,12 @@ class ConnectCall final : public ServerCall {
       return identities_->CallerOf(
           security::Login{.user = request_.subject, .changed = request_.password_changed});
     }
+    if (request_.token_expires_ms != 0) {
+      return identities_->CallerOf(security::Login{.user = request_.subject,
+                                                   .expires_ms = request_.token_expires_ms,
+                                                   .principals = request_.principals,
+                                                   .withdrawn = request_.token_withdrawn});
+    }
     return std::make_shared<NamedCaller>(request_, *identities_);
   }
   std::optional<std::string_view> header(std::string_view name) const override {
