@@ -14,13 +14,13 @@ make_debian_root() {
   rm "$folder.log"
   chmod 0755 "$folder" # mktemp makes folders that only root may enter
   if grep -qx "VERSION_CODENAME=$release" /etc/os-release; then
-    cp -r /etc/apt/. "$folder/etc/apt/"
+    cp -R /etc/apt/. "$folder/etc/apt/"
   elif is_debian; then
-    cp -r /etc/apt/apt.conf.d/. "$folder/etc/apt/apt.conf.d/"
+    cp -R /etc/apt/apt.conf.d/. "$folder/etc/apt/apt.conf.d/"
   fi
   # A proxy between this machine and the registries may have its own certificate authority.
   if compgen -G '/usr/local/share/ca-certificates/*' >/dev/null; then
-    cp -rL /usr/local/share/ca-certificates/. "$folder/usr/local/share/ca-certificates"
+    cp -RL /usr/local/share/ca-certificates/. "$folder/usr/local/share/ca-certificates"
     chroot "$folder" /usr/sbin/update-ca-certificates >/dev/null
   fi
   cp /etc/resolv.conf /etc/hosts "$folder/etc/"
