@@ -16,7 +16,7 @@ option(CAIRN_UNITY "Compile the files of a target in batches: a build of everyth
 option(CAIRN_PCH "Use precompiled headers (needs clang, and a build without optimization)" OFF)
 set(CAIRN_SANITIZE "" CACHE STRING "Sanitizers to build with, as in -fsanitize= (address,undefined | thread)")
 
-include(CairnCompiler)
+include(${CMAKE_CURRENT_LIST_DIR}/CairnCompiler.cmake)
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
