@@ -86,6 +86,8 @@ if(PROJECT_IS_TOP_LEVEL AND NOT CAIRN_WERROR)
 endif()
 if(CMAKE_CXX_COMPILER_ID MATCHES Clang)
   add_compile_options(-Wthread-safety)
+  # RapidCheck's templates use std::aligned_storage. GCC keeps this warning for our own code.
+  add_compile_options(-Wno-deprecated-declarations)
 endif()
 if(CAIRN_SANITIZE)
   add_compile_options(-fsanitize=${CAIRN_SANITIZE} -fno-sanitize-recover=all)

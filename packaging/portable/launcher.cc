@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <climits>
 #include <cstdio>
+#include <print>
 #include <cstring>
 #include <string>
 #include <vector>
@@ -14,7 +15,7 @@
 int main(int argc, char** argv) {
   std::array<char, PATH_MAX> self{};
   if (readlink("/proc/self/exe", self.data(), self.size() - 1) < 0) {
-    std::fprintf(stderr, "cairn: cannot read /proc/self/exe (%s); is /proc mounted?\n",
+    std::println(stderr, "cairn: cannot read /proc/self/exe ({}); is /proc mounted?",
                  std::strerror(errno));
     return 1;
   }
@@ -31,9 +32,9 @@ int main(int argc, char** argv) {
       "--argv0",        argv[0],           program.c_str()};
   arguments.insert(arguments.end(), argv + 1, argv + argc + 1);
   execv(loader.c_str(), const_cast<char* const*>(arguments.data()));
-  std::fprintf(stderr,
-               "cairn: cannot run %s (%s); keep the unpacked directory complete, and link to "
-               "bin/cairn instead of copying it\n",
-               loader.c_str(), std::strerror(errno));
+  std::println(stderr,
+               "cairn: cannot run {} ({}); keep the unpacked directory complete, and link to "
+               "bin/cairn instead of copying it",
+               loader, std::strerror(errno));
   return 1;
 }

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdio>
+#include <print>
 
 #include "base/check_hook.h"
 
@@ -17,8 +18,7 @@ TEST(CheckDeathTest, TellsTheHookWhatFailedAndWhoCalled) {
   EXPECT_DEATH(
       {
         SetCheckFailedHook([](const FailedCheck& failed) {
-          std::fprintf(stderr, "hook: %s|%s|%s", failed.why.c_str(), failed.condition.c_str(),
-                       failed.stack.c_str());
+          std::print(stderr, "hook: {}|{}|{}", failed.why, failed.condition, failed.stack);
         });
         BreakAnInvariant(1);
       },

@@ -4,9 +4,9 @@
 #include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
-#include <latch>
 #include <thread>
 
+#include "base/latch.h"
 #include "env/event_loop.h"
 
 namespace cairn::env {
@@ -18,10 +18,10 @@ constexpr int kTasks = 100'000;
 void BM_EventLoopPost(benchmark::State& state) {
   EventLoop loop("bench");
   for (auto _ : state) {
-    std::latch done(1);
+    base::Latch done(1);
     for (int i = 1; i < kTasks; ++i) loop.Post([] {});
     loop.Post([&] { done.count_down(); });
-    done.wait();
+    done.Wait();
   }
   state.SetItemsProcessed(state.iterations() * kTasks);
 }
@@ -32,10 +32,10 @@ void BM_AsioPost(benchmark::State& state) {
   auto work = boost::asio::make_work_guard(io);
   std::thread thread([&] { io.run(); });
   for (auto _ : state) {
-    std::latch done(1);
+    base::Latch done(1);
     for (int i = 1; i < kTasks; ++i) boost::asio::post(io, [] {});
     boost::asio::post(io, [&] { done.count_down(); });
-    done.wait();
+    done.Wait();
   }
   state.SetItemsProcessed(state.iterations() * kTasks);
   work.reset();
@@ -47,9 +47,9 @@ BENCHMARK(BM_AsioPost)->UseRealTime();
 void BM_EventLoopRoundTrip(benchmark::State& state) {
   EventLoop loop("bench");
   for (auto _ : state) {
-    std::latch done(1);
+    base::Latch done(1);
     loop.Post([&] { done.count_down(); });
-    done.wait();
+    done.Wait();
   }
 }
 BENCHMARK(BM_EventLoopRoundTrip)->UseRealTime();
@@ -57,12 +57,12 @@ BENCHMARK(BM_EventLoopRoundTrip)->UseRealTime();
 void BM_EventLoopPostToItself(benchmark::State& state) {
   EventLoop loop("bench");
   for (auto _ : state) {
-    std::latch done(1);
+    base::Latch done(1);
     loop.Post([&] {
       for (int i = 1; i < kTasks; ++i) loop.Post([] {});
       loop.Post([&] { done.count_down(); });
     });
-    done.wait();
+    done.Wait();
   }
   state.SetItemsProcessed(state.iterations() * kTasks);
 }

@@ -9,13 +9,13 @@
 #include <ctime>
 #include <functional>
 #include <future>
-#include <latch>
 #include <limits>
 #include <memory>
 #include <thread>
 #include <utility>
 #include <vector>
 
+#include "base/latch.h"
 #include "env/posix.h"
 
 namespace cairn::env {
@@ -27,12 +27,12 @@ constexpr int64_t kMillisecond = 1'000'000;
 
 // Runs `task` on the loop and waits for it.
 void RunOn(EventLoop& loop, Executor::Task task) {
-  std::latch done(1);
+  base::Latch done(1);
   loop.Post([&] {
     task();
     done.count_down();
   });
-  done.wait();
+  done.Wait();
 }
 
 TEST(EventLoopTest, RunsTasksOnItsOwnNamedThread) {
@@ -108,7 +108,7 @@ TEST(EventLoopTest, EndsInSpiteOfTasksThatPostMore) {
 TEST(EventLoopTest, TimersRunInTheOrderOfTheirDeadlines) {
   EventLoop loop("test");
   std::vector<int> order;
-  std::latch done(4);
+  base::Latch done(4);
   const auto record = [&](int n) {
     return [&, n] {
       order.push_back(n);
@@ -121,7 +121,7 @@ TEST(EventLoopTest, TimersRunInTheOrderOfTheirDeadlines) {
     loop.PostAfter(20 * kMillisecond, record(3));
     loop.PostAfter(0, record(1));
   });
-  done.wait();
+  done.Wait();
   RunOn(loop, [&] { EXPECT_THAT(order, ElementsAre(1, 2, 3, 4)); });
 }
 
@@ -129,21 +129,21 @@ TEST(EventLoopTest, ATimerNeverRunsEarly) {
   EventLoop loop("test");
   const int64_t start_ns = SystemClock().MonotonicNs();
   int64_t ran_ns = 0;
-  std::latch done(1);
+  base::Latch done(1);
   loop.PostAfter(20 * kMillisecond, [&] {
     ran_ns = SystemClock().MonotonicNs();
     done.count_down();
   });
-  done.wait();
+  done.Wait();
   EXPECT_GE(ran_ns - start_ns, 20 * kMillisecond);
 }
 
 TEST(EventLoopTest, AnEarlierTimerOvertakesOneThatWasSet) {
   EventLoop loop("test");
   loop.PostAfter(3600'000 * kMillisecond, [] { ADD_FAILURE() << "an hour has not passed"; });
-  std::latch done(1);
+  base::Latch done(1);
   loop.PostAfter(1 * kMillisecond, [&] { done.count_down(); });
-  done.wait();
+  done.Wait();
 }
 
 TEST(EventLoopTest, ATimerMayBeAsFarAwayAsTimeGoes) {
@@ -154,26 +154,26 @@ TEST(EventLoopTest, ATimerMayBeAsFarAwayAsTimeGoes) {
 
 TEST(EventLoopTest, ACancelledTimerDoesNotRun) {
   EventLoop loop("test");
-  std::latch done(1);
+  base::Latch done(1);
   RunOn(loop, [&] {
     loop.Cancel(
         loop.PostAfter(1 * kMillisecond, [] { ADD_FAILURE() << "cancelled before its time"; }));
     loop.PostAfter(2 * kMillisecond, [&] { done.count_down(); });
     loop.Cancel(12345);  // never given out
   });
-  done.wait();
+  done.Wait();
 }
 
 TEST(EventLoopTest, ATimerMayCancelTheNextOneThatIsDue) {
   EventLoop loop("test");
-  std::latch done(1);
+  base::Latch done(1);
   Executor::TimerId victim = 0;
   RunOn(loop, [&] {
     loop.PostAfter(0, [&] { loop.Cancel(victim); });
     victim = loop.PostAfter(0, [] { ADD_FAILURE() << "cancelled by the one before"; });
     loop.PostAfter(1 * kMillisecond, [&] { done.count_down(); });
   });
-  done.wait();
+  done.Wait();
 }
 
 TEST(EventLoopTest, DropsWaitingTimersAtItsEnd) {
@@ -197,9 +197,9 @@ TEST(EventLoopTest, SleepsWhileThereIsNothingToDo) {
     return used.tv_sec * 1'000'000'000 + used.tv_nsec;
   };
   const int64_t before_ns = cpu_ns();
-  std::latch done(1);
+  base::Latch done(1);
   loop.PostAfter(200 * kMillisecond, [&] { done.count_down(); });
-  done.wait();
+  done.Wait();
   EXPECT_LT(cpu_ns() - before_ns, 10 * kMillisecond);
 }
 
@@ -252,28 +252,28 @@ TEST(EventLoopTest, ManyRelayedTasksWakeTheirOwnThread) {
 }
 
 TEST(EventLoopTest, ARelayDoesNotWaitForABusyLoop) {
-  std::latch began(1);
-  std::latch may_end(1);
-  std::latch ran(1);
+  base::Latch began(1);
+  base::Latch may_end(1);
+  base::Latch ran(1);
   EventLoop busy("busy", EventLoop::Lends::kAlways);
   EventLoop connection("connection", EventLoop::Lends::kAlways);
   busy.Post([&] {
     began.count_down();
-    may_end.wait();
+    may_end.Wait();
   });
-  began.wait();
+  began.Wait();
   RunOn(connection, [&] { busy.Relay([&] { ran.count_down(); }); });
   RunOn(connection, [] {});
   EXPECT_FALSE(ran.try_wait());
   may_end.count_down();
-  ran.wait();
+  ran.Wait();
 }
 
 // The vectors have no lock: ThreadSanitizer sees when two threads run one loop's tasks at once.
 TEST(EventLoopTest, RelayedAndPostedTasksKeepTheirOrderAndNeverOverlap) {
   constexpr int kTasks = 2'000;
   std::vector<std::pair<int, int>> seen;
-  std::latch done(2 * int64_t{kTasks});
+  base::Latch done(2 * int64_t{kTasks});
   EventLoop shard("shard", EventLoop::Lends::kAlways);
   EventLoop first("first", EventLoop::Lends::kAlways);
   EventLoop second("second", EventLoop::Lends::kAlways);
@@ -288,7 +288,7 @@ TEST(EventLoopTest, RelayedAndPostedTasksKeepTheirOrderAndNeverOverlap) {
       });
     }
   }
-  done.wait();
+  done.Wait();
   std::array<int, 2> next = {};
   for (const auto& [sender, number] : seen)
     ASSERT_EQ(number, next.at(static_cast<size_t>(sender))++);

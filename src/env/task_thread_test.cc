@@ -3,9 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <latch>
 #include <memory>
 #include <vector>
+
+#include "base/latch.h"
 
 namespace cairn::env {
 namespace {
@@ -24,7 +25,7 @@ TEST(TaskThreadTest, RunsTasksInTheirOrderAndAllOfThemBeforeItEnds) {
 TEST(TaskThreadTest, TimersFireInTheOrderOfTheirDeadlinesUnlessTheyAreCancelled) {
   TaskThread thread("timers");
   std::vector<int> ran;
-  std::latch done(1);
+  base::Latch done(1);
   const auto cancelled = thread.PostAfter(1'000'000, [&] { ran.push_back(0); });
   thread.Cancel(cancelled);
   thread.PostAfter(3'000'000, [&] {
@@ -32,7 +33,7 @@ TEST(TaskThreadTest, TimersFireInTheOrderOfTheirDeadlinesUnlessTheyAreCancelled)
     done.count_down();
   });
   thread.PostAfter(2'000'000, [&] { ran.push_back(1); });
-  done.wait();
+  done.Wait();
   EXPECT_THAT(ran, ElementsAre(1, 2));
 }
 
@@ -41,12 +42,12 @@ TEST(TaskThreadTest, ATaskLetsGoOfWhatItHeldWhenItHasRun) {
   auto held = std::make_shared<int>(1);
   const std::weak_ptr<int> weak = held;
   thread.Post([held = std::move(held)] { EXPECT_EQ(*held, 1); });
-  std::latch done(1);
+  base::Latch done(1);
   thread.Post([&] {
     EXPECT_TRUE(weak.expired());
     done.count_down();
   });
-  done.wait();
+  done.Wait();
 }
 
 // Its timers die with it, and may call back into it.

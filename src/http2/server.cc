@@ -1,7 +1,8 @@
 #include "http2/server.h"
 
-#include <latch>
 #include <utility>
+
+#include "base/latch.h"
 
 namespace cairn::http2 {
 
@@ -40,12 +41,12 @@ void Server::Take(std::unique_ptr<env::Connection> connection, std::string first
 void Server::Stop(int64_t deadline_ms) {
   if (std::exchange(stopped_, true)) return;
   loops_.StopAccepting();
-  std::latch stopped(static_cast<std::ptrdiff_t>(connections_.size()));
+  base::Latch stopped(static_cast<std::ptrdiff_t>(connections_.size()));
   for (size_t i = 0; i < connections_.size(); ++i) {
     loops_.loop(i).Post(
         [&, i] { connections_[i]->Stop(deadline_ms, [&stopped] { stopped.count_down(); }); });
   }
-  stopped.wait();
+  stopped.Wait();
 }
 
 }  // namespace cairn::http2

@@ -1,8 +1,8 @@
 #include "kafka_rpc/kafka_server.h"
 
-#include <latch>
 #include <utility>
 
+#include "base/latch.h"
 #include "kafka_rpc/connection/connections.h"
 #include "kafka_rpc/limits.h"
 
@@ -88,12 +88,12 @@ void KafkaServer::AnswerPassed(std::string payload, PassedDone done) {
 void KafkaServer::Stop(int64_t deadline_ms) {
   if (std::exchange(stopped_, true)) return;
   loops_.StopAccepting();
-  std::latch stopped(static_cast<std::ptrdiff_t>(connections_.size()));
+  base::Latch stopped(static_cast<std::ptrdiff_t>(connections_.size()));
   for (size_t i = 0; i < connections_.size(); ++i) {
     loops_.loop(i).Post(
         [&, i] { connections_[i]->Stop(deadline_ms, [&stopped] { stopped.count_down(); }); });
   }
-  stopped.wait();
+  stopped.Wait();
   workers_.Stop();  // what it still does posts to the loops, which may end now
 }
 

@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstdio>
 #include <functional>
+#include <print>
 #include <random>
 #include <string>
 #include <vector>
@@ -102,7 +103,7 @@ void Compare(std::vector<Case> cases) {
   }
   for (Case& one : cases) {
     std::ranges::sort(one.micros);
-    std::printf("%-44s %7.2f us\n", one.name, one.micros[kRuns / 2]);
+    std::println("{:44} {:7.2f} us", one.name, one.micros[kRuns / 2]);
   }
 }
 

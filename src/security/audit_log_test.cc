@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 
-#include <latch>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -12,6 +11,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/latch.h"
 #include "env/event_loop.h"
 #include "env/files.h"
 #include "env/posix.h"
@@ -401,14 +401,14 @@ TEST(AuditLogThreadsTest, EveryRecordOfEveryThreadIsWrittenOrCounted) {
     });
   }
   for (std::thread& thread : threads) thread.join();
-  std::latch stopped(1);
+  base::Latch stopped(1);
   AuditCounters counters;
   (*log)->Stop([&] {
     counters = (*log)->counters();
     log->reset();
     stopped.count_down();
   });
-  stopped.wait();
+  stopped.Wait();
   EXPECT_EQ(counters.failures, 0u);
   EXPECT_EQ(counters.written + counters.dropped, kThreads * kRecords);
 

@@ -16,6 +16,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <print>
 #include <string>
 #include <thread>
 #include <vector>
@@ -195,7 +196,7 @@ class Member final : public Worker {
     waits_for_beat_ = false;
     ConsumerGroupHeartbeatResponse response;
     if (!LoadClient::Read(answer, kBeatVersion, response) || response.error != 0) {
-      std::fprintf(stderr, "group_load: a heartbeat failed: %d\n", response.error);
+      std::println(stderr, "group_load: a heartbeat failed: {}", response.error);
       std::exit(1);
     }
     epoch_ = response.member_epoch;
@@ -261,10 +262,10 @@ int main(int argc, char** argv) {
     for (const auto& worker : workers) {
       longest = std::max(longest, static_cast<Committer&>(*worker).longest);
     }
-    std::printf(
-        "%.0f %lld\n",
+    std::println(
+        "{:.0f} {}",
         static_cast<double>(Sum<Committer>(workers, &Committer::committed)) / options.seconds,
-        static_cast<long long>(std::chrono::duration_cast<milliseconds>(longest).count()));
+        std::chrono::duration_cast<milliseconds>(longest).count());
     return 0;
   }
   const auto workers = Start<Member>(options, poll);
@@ -278,7 +279,7 @@ int main(int argc, char** argv) {
   begin = Clock::now();
   const uint64_t before = Sum<Member>(workers, &Member::answered);
   Serve(workers, poll, is_over);
-  std::printf("%.0f\n", static_cast<double>(Sum<Member>(workers, &Member::answered) - before) /
-                            options.seconds);
+  std::println("{:.0f}", static_cast<double>(Sum<Member>(workers, &Member::answered) - before) /
+                             options.seconds);
   return 0;
 }

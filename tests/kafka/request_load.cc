@@ -15,6 +15,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <print>
 #include <string>
 #include <vector>
 
@@ -190,6 +191,6 @@ int main(int argc, char** argv) {
   std::ranges::sort(times);
   const auto count = static_cast<double>(times.size());
   const auto at = [&](double part) { return times[static_cast<size_t>(count * part)] * 1e6; };
-  std::printf("%.0f %.0f %.0f %.0f\n", count / load.seconds, at(0.5), at(0.99), at(0.999));
+  std::println("{:.0f} {:.0f} {:.0f} {:.0f}", count / load.seconds, at(0.5), at(0.99), at(0.999));
   return 0;
 }

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <functional>
+#include <iostream>
 #include <memory>
 #include <optional>
 #include <string>
@@ -57,8 +58,7 @@ int Run(const ServerFlags& flags, const Chosen& chosen) {
       *config,
       [](const std::string& address) {
         // For scripts, which cannot know the port with --rpc-port 0.
-        std::printf("listening on %s\n", address.c_str());
-        std::fflush(stdout);
+        std::cout << "listening on " << address << std::endl;
       },
       reread);
 }

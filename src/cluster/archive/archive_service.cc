@@ -399,11 +399,10 @@ void ArchiveService::RemoveDue() {
     archive::ChainRetention::LogExtent extent = work.Extent();
     extent.tolerates_gaps = Has(view->metadata, feature::kConcurrentArchiveDeletion);
     // In a conflict, the objects may be the only copy of another history.
-    if (work.archiver->status().conflict) {
-      work.retention_duty->Cancel();
-    } else if (work.retention->IsDue(policy, extent)) {
+    const bool has_conflict = work.archiver->status().conflict;
+    if (!has_conflict && work.retention->IsDue(policy, extent)) {
       StartRemoval(work, policy, extent);
-    } else if (!work.retention->is_waiting()) {
+    } else if (has_conflict || !work.retention->is_waiting()) {
       work.retention_duty->Cancel();
     }
   }

@@ -140,7 +140,7 @@ class Repairer::Job : public std::enable_shared_from_this<Job> {
         },
         [self = shared_from_this(), target](const absl::Status& status) {
           if (!status.ok() || !target->has_value()) return self->Finish(status);
-          self->OnReader([self, target] { self->Begin(**std::move(target)); });
+          self->OnReader([self, target] { self->Begin(**target); });
         });
   }
 

@@ -3,9 +3,9 @@
 #include <benchmark/benchmark.h>
 #include <sys/resource.h>
 
-#include <latch>
 #include <thread>
 
+#include "base/latch.h"
 #include "consensus/peer/socket_node_testing.h"
 #include "log/entry.h"
 
@@ -29,9 +29,9 @@ struct Pair {
   }
   void Send(GroupId group, const Message& message) {
     while (!a.transport().Send(NodeId(2), group, message)) {
-      std::latch writable(1);
+      base::Latch writable(1);
       a.transport().NotifyWritable(NodeId(2), [&] { writable.count_down(); });
-      writable.wait();
+      writable.Wait();
     }
   }
   void WaitFor(uint64_t count) {
@@ -81,10 +81,10 @@ BENCHMARK(BM_TinyMessages)->UseRealTime();
 void BM_Call(benchmark::State& state) {
   Pair pair;
   for (auto _ : state) {
-    std::latch done(1);
+    base::Latch done(1);
     pair.a.transport().Call(NodeId(2), 1, "ping", 1'000'000'000,
                             [&](const absl::StatusOr<std::string>&) { done.count_down(); });
-    done.wait();
+    done.Wait();
   }
 }
 BENCHMARK(BM_Call)->UseRealTime();

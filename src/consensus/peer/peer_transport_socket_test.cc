@@ -2,12 +2,12 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <latch>
 #include <map>
 #include <thread>
 #include <vector>
 
 #include "base/crc32c.h"
+#include "base/latch.h"
 #include "consensus/peer/socket_node_testing.h"
 #include "log/entry.h"
 
@@ -17,9 +17,9 @@ namespace {
 // Sends until it is taken over, waiting for room instead of spinning.
 void SendSurely(PeerTransport& transport, NodeId to, GroupId group, const Message& message) {
   while (!transport.Send(to, group, message)) {
-    std::latch writable(1);
+    base::Latch writable(1);
     transport.NotifyWritable(to, [&] { writable.count_down(); });
-    writable.wait();
+    writable.Wait();
   }
 }
 
@@ -57,7 +57,7 @@ TEST(PeerTransportSocketTest, MovesManyEntriesOfManyThreadsInOrder) {
   b.transport().SetPeer(NodeId(1), a.address());
   WaitFor([&] { return a.ups == 1 && b.ups == 1; });
 
-  std::latch called(1);
+  base::Latch called(1);
   const std::function<void()> call = [&] {
     a.transport().Call(NodeId(2), 1, std::string(kCallBytes, 'c'), 60'000'000'000,
                        [&](absl::StatusOr<std::string> answer) {
@@ -85,7 +85,7 @@ TEST(PeerTransportSocketTest, MovesManyEntriesOfManyThreadsInOrder) {
   }
   for (std::thread& thread : threads) thread.join();
   WaitFor([&] { return received == kThreads * kEntries; });
-  called.wait();
+  called.Wait();
   EXPECT_EQ(faults, 0u);
   EXPECT_EQ(a.downs + b.downs, 0);
   // The limit is asked about before an entry is queued, and a call has its own.
