@@ -1,4 +1,4 @@
-# Checks the compiler, and sets CAIRN_LIBSTDCXX to the C++ runtime of GCC 16 (docs/adr/0104).
+# Checks the compiler, and provides the C++ runtime of GCC 16 (docs/adr/0104).
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   set(gcc ${CMAKE_CXX_COMPILER})
@@ -11,26 +11,33 @@ if(NOT gcc_version VERSION_GREATER_EQUAL 16)
                       "scripts/install-toolchain installs it.")
 endif()
 
-execute_process(COMMAND ${gcc} -print-file-name=libstdc++.so.6
-  OUTPUT_VARIABLE runtime OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
-file(REAL_PATH ${runtime} CAIRN_LIBSTDCXX)
+# Sets `result` to the real path of a file of that compiler.
+function(cairn_find_gcc_file result name)
+  execute_process(COMMAND ${gcc} -print-file-name=${name}
+    OUTPUT_VARIABLE found OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  file(REAL_PATH ${found} found)
+  set(${result} ${found} PARENT_SCOPE)
+endfunction()
 
+set(CAIRN_RUNTIME_LIBRARIES libstdc++.so.6 libgcc_s.so.1)
 if(PROJECT_IS_TOP_LEVEL)
   # The system's runtime may be older. Programs find this one beside bin/, as they do when installed.
   file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/lib/cairn)
-  file(CREATE_LINK ${CAIRN_LIBSTDCXX} ${CMAKE_BINARY_DIR}/lib/cairn/libstdc++.so.6 SYMBOLIC)
+  foreach(name IN LISTS CAIRN_RUNTIME_LIBRARIES)
+    cairn_find_gcc_file(library ${name})
+    file(CREATE_LINK ${library} ${CMAKE_BINARY_DIR}/lib/cairn/${name} SYMBOLIC)
+  endforeach()
   set(CMAKE_BUILD_RPATH $ORIGIN/../lib/cairn)
   if(CAIRN_SANITIZE) # GCC's sanitizers have shared libraries, too
-    cmake_path(GET CAIRN_LIBSTDCXX PARENT_PATH runtime_directory)
+    cairn_find_gcc_file(library libstdc++.so.6)
+    cmake_path(GET library PARENT_PATH runtime_directory)
     list(APPEND CMAKE_BUILD_RPATH ${runtime_directory})
   endif()
 endif()
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # clang would take the standard library of the distribution's own GCC.
-  execute_process(COMMAND g++ -print-libgcc-file-name
-    OUTPUT_VARIABLE libgcc OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
-  file(REAL_PATH ${libgcc} libgcc)
+  cairn_find_gcc_file(libgcc libgcc.a)
   cmake_path(GET libgcc PARENT_PATH gcc_directory)
   add_compile_options(--gcc-install-dir=${gcc_directory})
   add_link_options(--gcc-install-dir=${gcc_directory})

@@ -59,7 +59,10 @@ include(GNUInstallDirs)
 install(TARGETS cairn RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 # A server has no compiler, and its own C++ runtime may be older.
 set_target_properties(cairn PROPERTIES INSTALL_RPATH $ORIGIN/../lib/cairn)
-install(FILES ${CAIRN_LIBSTDCXX} DESTINATION lib/cairn RENAME libstdc++.so.6)
+foreach(name IN LISTS CAIRN_RUNTIME_LIBRARIES)
+  cairn_find_gcc_file(library ${name})
+  install(FILES ${library} DESTINATION lib/cairn RENAME ${name})
+endforeach()
 install(FILES ${docs_dir}/cairn.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(FILES ${docs_dir}/cairn.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions
   RENAME cairn)
