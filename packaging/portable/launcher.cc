@@ -7,17 +7,24 @@
 #include <cerrno>
 #include <climits>
 #include <cstdio>
-#include <print>
 #include <cstring>
 #include <string>
 #include <vector>
 
+namespace {
+
+int Fail(const std::string& what, const char* advice) {
+  const std::string cause = std::strerror(errno);
+  std::fputs(("cairn: " + what + " (" + cause + "); " + advice + "\n").c_str(), stderr);
+  return 1;
+}
+
+}  // namespace
+
 int main(int argc, char** argv) {
   std::array<char, PATH_MAX> self{};
   if (readlink("/proc/self/exe", self.data(), self.size() - 1) < 0) {
-    std::println(stderr, "cairn: cannot read /proc/self/exe ({}); is /proc mounted?",
-                 std::strerror(errno));
-    return 1;
+    return Fail("cannot read /proc/self/exe", "is /proc mounted?");
   }
   std::string root = self.data();
   root.erase(root.rfind('/'));
@@ -32,9 +39,6 @@ int main(int argc, char** argv) {
       "--argv0",        argv[0],           program.c_str()};
   arguments.insert(arguments.end(), argv + 1, argv + argc + 1);
   execv(loader.c_str(), const_cast<char* const*>(arguments.data()));
-  std::println(stderr,
-               "cairn: cannot run {} ({}); keep the unpacked directory complete, and link to "
-               "bin/cairn instead of copying it",
-               loader, std::strerror(errno));
-  return 1;
+  return Fail("cannot run " + loader,
+              "keep the unpacked directory complete, and link to bin/cairn instead of copying it");
 }

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <exception>
 #include <functional>
 #include <print>
 #include <random>
@@ -142,7 +143,10 @@ void Run() {
 }  // namespace
 }  // namespace cairn::log
 
-int main() {
+int main() try {
   cairn::base::TuneMalloc();  // as the server does
   cairn::log::Run();
+} catch (const std::exception& error) {
+  std::fputs(error.what(), stderr);
+  return 1;
 }

@@ -16,6 +16,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <exception>
 #include <print>
 #include <string>
 #include <thread>
@@ -240,7 +241,7 @@ uint64_t Sum(const std::vector<std::unique_ptr<Worker>>& workers, Value value) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
   const std::string what = argc == 5 ? argv[1] : "";
   if (what != "commits" && what != "members") {
     std::fputs("usage: group_load commits|members ADDRESS[,ADDRESS...] COUNT SECONDS\n", stderr);
@@ -282,4 +283,7 @@ int main(int argc, char** argv) {
   std::println("{:.0f}", static_cast<double>(Sum<Member>(workers, &Member::answered) - before) /
                              options.seconds);
   return 0;
+} catch (const std::exception& error) {
+  std::fputs(error.what(), stderr);
+  return 1;
 }

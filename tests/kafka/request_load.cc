@@ -15,6 +15,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <exception>
 #include <print>
 #include <string>
 #include <vector>
@@ -169,7 +170,7 @@ std::vector<double> LoadDisk(const Load& load) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
   if (argc < 6 || argc > 8) {
     std::fputs("usage: request_load KIND PLACE TOPIC CONNECTIONS SECONDS [BYTES [PER_SECOND]]\n",
                stderr);
@@ -193,4 +194,7 @@ int main(int argc, char** argv) {
   const auto at = [&](double part) { return times[static_cast<size_t>(count * part)] * 1e6; };
   std::println("{:.0f} {:.0f} {:.0f} {:.0f}", count / load.seconds, at(0.5), at(0.99), at(0.999));
   return 0;
+} catch (const std::exception& error) {
+  std::fputs(error.what(), stderr);
+  return 1;
 }
