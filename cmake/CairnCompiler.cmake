@@ -8,7 +8,7 @@ endif()
 execute_process(COMMAND ${gcc} -dumpversion OUTPUT_VARIABLE gcc_version OUTPUT_STRIP_TRAILING_WHITESPACE)
 if(NOT gcc_version VERSION_GREATER_EQUAL 16)
   message(FATAL_ERROR "cairn requires GCC 16 or later, but ${gcc} has the version '${gcc_version}'. "
-                      "scripts/install-toolchain installs it.")
+                      "Run scripts/install-toolchain, and delete ${CMAKE_BINARY_DIR}, which remembers the compiler.")
 endif()
 
 # Sets `result` to the real path of a file of that compiler.
