@@ -81,7 +81,6 @@ class Group {
       for (auto& [id, node] : nodes_) {
         for (Action& action : node.core->TakeActions()) {
           again = true;
-          // clang 14 captures no structured bindings.
           std::visit([this, from = id, at = &node](auto& each) { Do(from, *at, each); }, action);
         }
       }
