@@ -17,6 +17,7 @@ HEADERS = {
     "delivery_p50": "Delivery p50 (ms)",
     "delivery_p99": "Delivery p99 (ms)",
     "ack_max": "Longest wait (ms)",
+    "sync_max": "Longest bare sync (ms)",
 }
 PANELS = [
     ("write", "mb_per_second", "Writes in MB/s (higher is better)"),

@@ -1,10 +1,17 @@
-"""Reads the counters of processes, and limits their disk writes."""
+"""Reads the counters of processes, limits their disk writes, and times the disk's syncs."""
 
 import os
-from contextlib import ExitStack
+import tempfile
+import threading
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 CGROUP_V1 = Path("/sys/fs/cgroup/blkio")
+# Short enough to notice any stall that shows in a p99, and long enough to add little to the measured load.
+SYNC_PAUSE_SECONDS = 0.02
 
 
 def cpu_seconds(pids: list[int]) -> float:
@@ -28,6 +35,32 @@ def busy_seconds() -> float:
 
 def resident_mib(pid: int) -> float:
     return int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 2**20
+
+
+@contextmanager
+def timed_syncs(directory: Path) -> Iterator[list[float]]:
+    """Keeps syncing one page in `directory`. After the block, the list has the milliseconds of each sync.
+
+    A stall of the disk, or of the whole machine, shows here as it does in a server that syncs."""
+    milliseconds: list[float] = []
+    stop = threading.Event()
+
+    def sync_until_stopped(descriptor: int) -> None:
+        due = time.monotonic()
+        while not stop.wait(max(0, due - time.monotonic())):
+            os.pwrite(descriptor, bytes(4096), 0)
+            os.fdatasync(descriptor)
+            ended = time.monotonic()
+            milliseconds.append(1000 * (ended - due))
+            due = ended + SYNC_PAUSE_SECONDS
+
+    with tempfile.TemporaryFile(dir=directory) as file, ThreadPoolExecutor(1) as pool:
+        syncing = pool.submit(sync_until_stopped, file.fileno())
+        try:
+            yield milliseconds
+        finally:
+            stop.set()
+        syncing.result()
 
 
 def device_of(directory: Path) -> Path:
