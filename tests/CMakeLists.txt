@@ -6,7 +6,8 @@ function(cairn_script_test name)
   cmake_parse_arguments(A "" "TIMEOUT" "COMMAND;LABELS" ${ARGN})
   add_test(NAME ${name} COMMAND ${A_COMMAND} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT ${A_TIMEOUT} LABELS "${A_LABELS}"
-                       PROCESSORS ${CAIRN_SLOTS_WAITING} ENVIRONMENT_MODIFICATION CAIRN_DEBUG_CHECKS=set:1)
+                       PROCESSORS ${CAIRN_SLOTS_WAITING}
+                       ENVIRONMENT_MODIFICATION "CAIRN_DEBUG_CHECKS=set:1;TEST_TIMEOUT_SECONDS=set:${A_TIMEOUT}")
 endfunction()
 
 # Of a test that has the machine for itself.

@@ -1,7 +1,9 @@
 """conditions_test.py CAIRN: each condition has its effect, so that a test under it proves something."""
 
+import os
 import re
 import signal
+import subprocess
 import sys
 import unittest
 
@@ -78,6 +80,20 @@ class ConditionsTest(unittest.TestCase):
             node.start_listening()
             node.stop(signal.SIGABRT)
             node.start_listening()
+
+    def test_a_test_near_its_time_limit_shows_where_it_waits(self):
+        # The program waits for its input, and is stopped at the latest by the alarm.
+        program = "import harness, signal\ndef hangs(): input()\nsignal.alarm(60)\nhangs()"
+        with subprocess.Popen(
+            [sys.executable, "-Bc", program],
+            env=os.environ | {"TEST_TIMEOUT_SECONDS": "5"},
+            stdin=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        ) as test:
+            is_shown = any("in hangs" in line for line in test.stderr)
+            test.kill()
+        self.assertTrue(is_shown)
 
     def test_all_includes_the_volume_only_on_request(self):
         self.assertNotIn("volume", conditions.parse(["all"]))

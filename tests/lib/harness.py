@@ -1,7 +1,9 @@
 """Clusters of cairn and Apache Kafka on 127.0.0.1, for all Python tests and benchmarks. See tests/README.md."""
 
 import copy
+import faulthandler
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -46,6 +48,11 @@ __all__ = [
 SETTLE_LIMIT_S = 300  # the balancer waits before it uses a node that has restarted
 # In these commands, --user names the subject.
 SUBJECT_COMMANDS = (("quota", "set"), ("quota", "remove"), ("acl", "list"))
+
+# CTest kills a test at its time limit, and drops the unfinished line of unittest's dots, so the log would be empty.
+# The stacks are printed well before that, because the limit also covers the installation of clients.
+if time_limit := os.environ.get("TEST_TIMEOUT_SECONDS"):
+    faulthandler.dump_traceback_later(0.8 * float(time_limit))
 
 
 class Cairn:
