@@ -254,7 +254,7 @@ class SitesTest(LabCase):
         mirror.stop()
 
     def test_the_address_flag_overrides_its_variable(self):
-        meant, other = self.site("meant"), Cairn(self.lab, "other")
+        meant, other = self.site("meant"), Cairn(self.lab, "unmeant")
         with mock.patch.dict(self.lab.environment, CAIRN_ADDR=other.address):
             meant.run("schema", "register", "flagged", "-", stdin=avro("flagged"))
         self.assertIn("flagged", meant.run("schema", "list"))
