@@ -47,8 +47,9 @@ void CheckSatisfied(ToyCluster& cluster) {
         if (metadata.FindNode(node)->state != NodeState::kActive) ++misplaced;
       }
       RC_ASSERT(misplaced == 0u || usable < factor);
+      // The preferred leader takes over only after the membership has changed.
       const bool led_as_wanted = cluster.LeaderOf(group) == partition.replicas.front();
-      RC_ASSERT(led_as_wanted || !cluster.is_up(partition.replicas.front()));
+      RC_ASSERT(led_as_wanted || !settled || !cluster.is_up(partition.replicas.front()));
     }
   }
 }
