@@ -176,6 +176,8 @@ final class Group implements AutoCloseable {
     Description group = describe();
     Set<TopicPartition> wanted = new HashSet<>();
     Set<TopicPartition> owned = new HashSet<>();
+    // Only the leader notices a changed topic. It may be down, or may not know that it leads.
+    boolean mayBeOutdated = hasAbsentMember(group) || hasUnawareLeader(group);
 
     for (Member member : running.values()) {
       Set<TopicPartition> own = new HashSet<>();
@@ -187,14 +189,19 @@ final class Group implements AutoCloseable {
 
       for (TopicPartition partition : member.owned()) {
         if (!owned.add(partition)) return site.shorten(partition + " has two owners");
-        // Only the leader notices a deleted topic, and it may be down.
-        if (!own.contains(partition) && !hasAbsentMember(group)) return "a member has a partition that it should not";
+        if (!own.contains(partition) && !mayBeOutdated) return "a member has a partition that it should not";
       }
     }
 
     if (hasAbsentMember(group)) return "";
-    if (!owned.equals(wanted)) return "a partition has no owner";
+    if (!owned.equals(wanted) && !mayBeOutdated) return "a partition has no owner";
     return running.isEmpty() || group.state().equals("Stable") ? "" : "the group stays in " + group.state();
+  }
+
+  /** Before JoinGroup 9, a static leader that restarts is told that another member leads (KIP-814). */
+  private boolean hasUnawareLeader(Description group) {
+    return group.type().equals("classic")
+        && running.values().stream().noneMatch(member -> member instanceof ClassicMember classic && classic.leads());
   }
 
   boolean hasAbsentMember(Description group) {
