@@ -174,10 +174,19 @@ final class Group implements AutoCloseable {
 
   private String findFault() {
     Description group = describe();
+    // Only the leader notices a changed topic. It may be down, or may not know that it leads.
+    return findFault(group, hasAbsentMember(group) || hasUnawareLeader(group));
+  }
+
+  /** True if the assignment does not fit the topics, and no member will notice that. */
+  boolean isOutdated() {
+    Description group = describe();
+    return !hasAbsentMember(group) && hasUnawareLeader(group) && !findFault(group, false).isEmpty();
+  }
+
+  private String findFault(Description group, boolean mayBeOutdated) {
     Set<TopicPartition> wanted = new HashSet<>();
     Set<TopicPartition> owned = new HashSet<>();
-    // Only the leader notices a changed topic. It may be down, or may not know that it leads.
-    boolean mayBeOutdated = hasAbsentMember(group) || hasUnawareLeader(group);
 
     for (Member member : running.values()) {
       Set<TopicPartition> own = new HashSet<>();

@@ -60,6 +60,7 @@ final class Run implements AutoCloseable {
     if (step[0].equals("create")) waitsEndMs = Wire.nowMs();
     note("fault", group.settle());
     note("errors", group.takeErrors());
+    if (group.isOutdated()) note("outdated", "yes");
     int nextGeneration = generation < 0 ? -1 : group.classicGeneration();
     if (nextGeneration >= 0 && nextGeneration != generation) note("rebalance", "yes");
 
