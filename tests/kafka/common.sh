@@ -83,7 +83,8 @@ install_clients() {
         cp "$sources"/librdkafka/package*.json "$directory"
         cd "$directory" && npm ci --no-audit --no-fund --ignore-scripts
         cd node_modules/@confluentinc/kafka-javascript/deps/librdkafka
-        ./configure --disable-curl && make -j "$(nproc)" libs && make -C tests test-runner
+        # GCC rejects an unused template of Debian's RapidJSON, without which two tests are skipped.
+        CXXFLAGS=-Wno-template-body ./configure --disable-curl && make -j "$(nproc)" libs && make -C tests test-runner
         ;;
     esac >"$directory.log" 2>&1 || { tail -n 30 "$directory.log" >&2 && exit 1; }
     cp "$sources/$list" "$directory/.installed"
