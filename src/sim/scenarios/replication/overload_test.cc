@@ -13,8 +13,8 @@ namespace {
 class OverloadTest : public SimClusterTest, public testing::WithParamInterface<uint64_t> {
  protected:
   static constexpr size_t kPartitions = 300;
-  // About 50 messages per second, a twentieth of what the woken groups of a shard would send.
-  static constexpr uint64_t kStreamBytesPerSecond = 3'000;
+  // About 100 messages per second, a tenth of what the woken groups of a shard would send.
+  static constexpr uint64_t kStreamBytesPerSecond = 6'000;
 
   // The limit also applies to the main connections.
   OverloadTest() : SimClusterTest(/*seed=*/GetParam()) {}
@@ -55,8 +55,8 @@ TEST_P(OverloadTest, AFailoverOnCongestedConnectionsEndsAfterFewElections) {
     world_.fabric.RunFor(kSecond);
   }
   EXPECT_TRUE(RunUntil([&] { return Offline() == 0; }));
-  // A third of the partitions have lost their leader.
-  EXPECT_LT(Elections() - before, kPartitions / 2);
+  // A third of the partitions have lost their leader, and nearly all need only one election.
+  EXPECT_LT(Elections() - before, kPartitions / 3 + kPartitions / 20);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, OverloadTest, testing::Range<uint64_t>(1, 17));
