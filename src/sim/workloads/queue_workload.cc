@@ -129,8 +129,10 @@ class QueueWorkload final : public FeatureWorkload {
     const bool is_drained =
         HasStarvedNode() &&
         world_.RunWhileAdvancing(kQueueDrainMs, find_missing, progress, kQueueLookMs);
+    // The backlog grows with the duration of the faults.
+    const int64_t limit_ms = std::max(kQueueDrainMs, world_.now_ms() / 2);
     if (!is_drained) {
-      world_.Expect(kQueueDrainMs, "the queue has not drained", find_missing, kQueueLookMs);
+      world_.Expect(limit_ms, "the queue has not drained", find_missing, kQueueLookMs);
     }
     queue_->drains = team_->drains = false;
   }
