@@ -65,7 +65,7 @@ bool WriteCheck::HasHealthyMajority(GroupId group, const std::vector<NodeId>& vo
   const auto healthy = std::ranges::count_if(voters, [&](NodeId node) {
     const auto replica = ReplicaOn(node, group);
     return replica != nullptr && !replica->awaits_lost_entries() &&
-           machines_.at(*cluster_.MachineOf(node)).healthy;
+           !replica->awaits_forgotten_entries() && machines_.at(*cluster_.MachineOf(node)).healthy;
   });
   return 2 * static_cast<size_t>(healthy) > voters.size();
 }
