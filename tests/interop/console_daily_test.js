@@ -294,6 +294,7 @@ test("a user sees only the topics, groups and buttons that they may use, and cau
     "Groups",
     "Records",
     "Schemas",
+    "Clients", // their own connections
   ]);
   assert.equal(await viewer.locator("#new-topic").isVisible(), false);
   await viewer.shot("viewer");
