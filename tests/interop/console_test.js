@@ -328,6 +328,7 @@ test("the keyboard is enough", async () => {
   await keyboard.keyboard.press("Enter");
   assert.equal(await keyboard.evaluate(() => document.activeElement.id), "main");
   await keyboard.reload();
+  await keyboard.locator("#alerts").getByText("Every partition").waitFor();
   await tabTo("the topics", () => document.activeElement.hash === "#topics");
   await keyboard.keyboard.press("Enter");
   await keyboard.locator("#topic-rows").getByText("orders").waitFor();
