@@ -87,6 +87,12 @@ void DiskComparison::NotePeer(NodeId peer, DiskStalls stalls, int64_t now_ms) {
   max_excused_lag_ms_.store(LagOfStallMs(worst_ms), std::memory_order_relaxed);
 }
 
+bool DiskComparison::HasCurrentReport(NodeId peer, int64_t now_ms) const {
+  const base::MutexLock lock(mutex_);
+  const auto report = peers_.find(peer);
+  return report != peers_.end() && now_ms - report->second.taken_ms <= kStallReportFreshMs;
+}
+
 // This disk stalls clearly longer than the peer's, or clearly more often.
 bool DiskComparison::IsWorseThan(const DiskStalls& peer, int64_t late_ms, int64_t now_ms) const {
   const int64_t max_old_ms = std::max(kMaxOldToleranceMs, recurring_ms_.Get(now_ms) * 3 / 2);

@@ -34,6 +34,7 @@ class DiskComparison {
   void NoteWait(int64_t waited_ms, int64_t now_ms);
   DiskStalls Own(int64_t now_ms) const;
   void NotePeer(NodeId peer, DiskStalls stalls, int64_t now_ms);
+  bool HasCurrentReport(NodeId peer, int64_t now_ms) const;
 
   // Whether the peer's disk would do better than this one, which is `late_ms` behind.
   bool IsBetter(NodeId peer, int64_t late_ms, int64_t now_ms) const;

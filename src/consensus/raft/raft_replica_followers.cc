@@ -1,6 +1,7 @@
 // RaftReplica: how a leader judges its followers, and to which of them it offers leadership.
 #include <algorithm>
 #include <optional>
+#include <ranges>
 #include <utility>
 
 #include "base/status_macros.h"
@@ -50,7 +51,16 @@ FollowerSync RaftReplica::SyncOf(NodeId node) const {
   const int64_t now_ms = NowMs();
   const Index last = core_->last_index();
   if (*match >= append_times_.DueIndex(last, now_ms)) return FollowerSync::kInSync;
-  const int64_t excused_ms = dependencies_.counters->disks.ExcusedLagMs(node, now_ms);
+
+  // A starting node reports nothing about its disk, but its replica can show that it does better.
+  const DiskComparison& disks = dependencies_.counters->disks;
+  const auto is_ahead_without_report = [&](NodeId other) {
+    return core_->MatchIndex(other).value_or(Index()) > *match &&
+           !disks.HasCurrentReport(other, now_ms);
+  };
+  const bool may_be_excused =
+      std::ranges::none_of(outboxes_ | std::views::keys, is_ahead_without_report);
+  const int64_t excused_ms = may_be_excused ? disks.ExcusedLagMs(node, now_ms) : 0;
   if (*match >= append_times_.DueIndex(last, now_ms - excused_ms)) return FollowerSync::kInSync;
   return asked && outbox->second->has_answered() ? FollowerSync::kBehind : FollowerSync::kUnknown;
 }

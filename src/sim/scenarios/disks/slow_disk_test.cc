@@ -183,6 +183,41 @@ TEST_F(SlowDiskTest, ALeaderWhoseDiskTheMajorityNeedsStays) {
   EXPECT_GT(LivePartitionsLedBy(1), 0);
 }
 
+TEST_F(SlowDiskTest, AHungFollowerFallsOutOfSyncBesideAStartingNode) {
+  produce_every_ms_ = 50;
+  // A starting node opens only the replicas that its snapshot of the metadata knows.
+  for (int i = 0; i < 16; ++i) cluster_.OrderAndWait(cluster::ChangeSettings());
+  world_.fabric.RunFor(kSecond);
+  Machine& starting = cluster_.machine(2);
+  starting.Crash(/*silent=*/false);
+  world_.fabric.RunFor(12 * kSecond);  // Its last report expires.
+  for (const bool hangs : {true, false}) {
+    cluster_.machine(0).SetHangs(hangs);
+    cluster_.machine(1).SetHangs(hangs);
+    world_.fabric.RunFor(4 * kSecond);
+  }
+
+  // Without a link to the controller, the third node cannot catch up with the metadata.
+  const size_t hung = cluster_.machine(0).node().controller_replica()->is_leader() ? 0 : 1;
+  const size_t leader = 1 - hung;
+  world_.network.CutBoth(starting.host(), cluster_.machine(hung).host());
+  starting.Boot();
+  world_.fabric.RunFor(kSecond);
+  cluster_.machine(hung).SetHangs(true);
+  world_.fabric.RunFor(3 * kSecond);
+  ASSERT_FALSE(starting.node().gate().caught_up());
+  ASSERT_GT(LivePartitionsLedBy(leader), 0);
+
+  for (size_t i = 0; i < live_.partitions.size(); ++i) {
+    const auto hosted = cluster_.machine(leader).node().host().Find(live_.group(i));
+    if (!hosted->replica->is_leader()) continue;
+    const consensus::ReplicaStatus status = hosted->replica->Status();
+    EXPECT_EQ(status.followers.at(starting.node().id()).sync, consensus::FollowerSync::kInSync);
+    EXPECT_EQ(status.followers.at(cluster_.machine(hung).node().id()).sync,
+              consensus::FollowerSync::kBehind);
+  }
+}
+
 TEST_F(SlowDiskTest, TheControllerHandsOverToo) {
   size_t controller = 0;
   while (!cluster_.machine(controller).node().controller_replica()->is_leader()) ++controller;
