@@ -37,10 +37,11 @@ target_link_libraries(fuzz_prometheus PRIVATE cairn::base absl::strings)
 find_package(yaml-cpp REQUIRED CONFIG)
 set(server ${PROJECT_SOURCE_DIR}/src/server)
 set(monitoring ${PROJECT_SOURCE_DIR}/src/monitoring)
+set(otel ${PROJECT_SOURCE_DIR}/src/otel)
 set(decoding ${PROJECT_SOURCE_DIR}/src/decoding)
 add_executable(fuzz_config fuzz_config.cc ${server}/config_file.cc ${server}/config_keys.cc ${server}/super_user_list.cc
                ${monitoring}/log_levels.cc ${monitoring}/log_line.cc ${monitoring}/logger.cc ${server}/server_config.cc
-               ${PROJECT_SOURCE_DIR}/src/otel/options.cc ${decoding}/registry_http.cc)
+               ${otel}/headers.cc ${otel}/options.cc ${decoding}/registry_http.cc)
 target_link_libraries(fuzz_config PRIVATE cairn::broker cairn::security cairn::gossip yaml-cpp cairn::json absl::str_format absl::strings cairn::env_http)
 
 # Without Protobuf's part, which is not instrumented either.
