@@ -87,6 +87,9 @@ struct Guards {
   // G21. The engine gives up at an entry that contradicts a committed one (replication.c:673), and
   // after its next start it knows no commit and obeys. Such a leader is ignored.
   bool keep_committed = true;
+  // G22. A candidate asks each voter once in a term. A voter that was closed then, such as after a
+  // hang of its disk, is not asked until the timeout, which is long after such a hang.
+  bool repeat_vote_requests = true;
   // M. Ongaro's fault of single-server membership changes (raft-dev, July 2015): no change before
   // an entry of the leader's own term is committed, hence a barrier at every election.
   bool own_term_first = true;

@@ -432,6 +432,20 @@ TEST(GuardsTest, G19ARivalThatCannotWinDelaysOnlyOneRound) {
   }
 }
 
+TEST(GuardsTest, G22AVoterThatMissedTheRequestIsAskedAgain) {
+  ExpectNeeds(&Guards::repeat_vote_requests, [](const Guards& guards) -> AssertionResult {
+    LoneCore node(1, StateOf(5, Voters({1, 2, 3}), {{5, 9}}), guards);
+    node.WaitForElection();
+    node.Receive(2, RequestVoteResult{Term(6), true, true});
+    const auto first = node.LastTo<RequestVote>(2);
+    EXPECT_TRUE(first && !first->pre_vote);
+
+    node.actions.clear();
+    node.Receive(2, RequestVote{Term(6), Index(8), Term(5), false, true});
+    return node.LastTo<RequestVote>(2) == first ? Well() : Wrong() << "it is not asked again";
+  });
+}
+
 TEST(GuardsTest, B4ASoleVoterLeadsInANewTerm) {
   ExpectNeeds(&Guards::sole_voter_takes_term, [](const Guards& guards) -> AssertionResult {
     LoneCore node(1, StateOf(5, Voters({1}, {2}), {{5, 9}}), guards);

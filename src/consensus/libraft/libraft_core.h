@@ -134,6 +134,7 @@ class LibraftCore final : public RaftCore {
                       std::span<const log::Entry> entries);
   void ReceiveStep(NodeId from, raft_message& message, StepEntries* entries = nullptr);
   void AnswerStaleLeader(NodeId from);
+  void RepeatVoteRequest(NodeId voter);
   void YieldIfOutranked(NodeId rival, const RequestVote& request);
   bool IsUsefulResult(NodeId from, AppendEntriesResult& message) const;
   void WatchForLosses(NodeId from, const AppendEntriesResult& message);

@@ -39,6 +39,7 @@ void LibraftCore::ReceiveStep(NodeId from, raft_message& message, StepEntries* e
 }
 
 void LibraftCore::Take(NodeId from, const RequestVote& message) {
+  if (guards_.repeat_vote_requests && message.pre_vote) RepeatVoteRequest(from);
   if (!MayVoteFor({message.last_term, message.last_index})) return;
   if (guards_.break_pre_vote_ties) YieldIfOutranked(from, message);
   raft_server* self = nullptr;
@@ -207,6 +208,18 @@ void LibraftCore::Take(NodeId from, const ProbeResult& message) {
 void LibraftCore::AnswerStaleLeader(NodeId from) {
   Emit(from,
        AppendEntriesResult{term(), Index(std::numeric_limits<uint64_t>::max()), Index(0), Term(0)});
+}
+
+// G22. The voter's pre-vote shows that it is open, and waits for no vote of its own to be stored.
+void LibraftCore::RepeatVoteRequest(NodeId voter) {
+  if (raft_.state != RAFT_CANDIDATE || raft_.candidate_state.in_pre_vote) return;
+  // A request may only name a stored entry.
+  if (raft_.last_stored != last_index().value() || !configuration().IsVoter(voter)) return;
+  Emit(voter, RequestVote{.term = term(),
+                          .last_index = last_index(),
+                          .last_term = terms_.last_term(),
+                          .disrupt_leader = raft_.candidate_state.disrupt_leader,
+                          .pre_vote = false});
 }
 
 // G19. The more up-to-date log wins, and then the lower node ID.

@@ -520,7 +520,10 @@ void RaftReplica::OnStateChanged(const StateChanged& change) {
     dependencies_.counters->elections.Add();
     ++failed_elections_;
   }
-  if (change.leader.value() != 0) failed_elections_ = elections_in_a_row_ = 0;
+  if (change.leader.value() != 0) {
+    failed_elections_ = elections_in_a_row_ = 0;
+    decided_term_ = std::max(decided_term_, change.term);
+  }
   dependencies_.counters->changed_groups.Note(group());
   if (old != change.leader && change.leader.value() != 0) {
     dependencies_.counters->leader_changes.Add();

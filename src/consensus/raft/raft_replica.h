@@ -413,6 +413,8 @@ class RaftReplica final : public Replica,
   bool timer_was_late_ = false;
   Attempt election_;
   int elections_in_a_row_ = 0;  // with pre-votes, since a leader was last known
+  // The last term whose election has a winner or was given up. A later one may await votes.
+  Term decided_term_ = initial_.term;
   Attempt transfer_;
   PlannedTransfer planned_transfer_;
 

@@ -57,8 +57,10 @@ int64_t RaftReplica::ElectionTimeoutMs() const {
   const int64_t timeout_ms = std::min(usual_ms << doublings, timeouts.longest_ms());
   // A follower may find a faster leader, but no election is faster than a majority.
   if (leader.value() != 0) return timeout_ms;
-  const bool leads = core_->state() == RaftState::kLeader;
-  const int64_t stall_ms = leads ? 0 : dependencies_.counters->disks.BestPeerStallMs(NowMs());
+  // A pre-vote needs no sync, and its next round finds out when a hung disk works again.
+  const bool awaits_votes = core_->state() != RaftState::kLeader && core_->term() > decided_term_;
+  const int64_t stall_ms =
+      awaits_votes ? dependencies_.counters->disks.BestPeerStallMs(NowMs()) : 0;
   const int64_t vote_ms = std::min(kSyncsPerVote * stall_ms, kMaxVoteWaitMs);
   return std::max({timeout_ms, kDelaysPerTimeout * QuorumDelayMs(), vote_ms});
 }
@@ -210,7 +212,10 @@ void RaftReplica::OnTimer() {
     core_->RestartElectionTimer(NowMs());
   CreditDisk();
   const auto reasons = ReasonsFor(ElectionReasons::Event::kTimer);
-  if (AdmitElection()) core_->Tick(NowMs());
+  if (AdmitElection()) {
+    if (core_->IsElectionDue(NowMs())) decided_term_ = core_->term();
+    core_->Tick(NowMs());
+  }
   Drain(reasons);
   MeasureDelays();
 }

@@ -157,6 +157,20 @@ TEST_F(SlowDiskTest, AFailedLeaderIsReplacedWhenAllSyncsTakeSeconds) {
   EXPECT_EQ(LivePartitionsLedBy(0) + LivePartitionsLedBy(2), partitions);
 }
 
+// The hung node closes its replicas after 30 s, and so loses the vote requests that it has.
+TEST_F(SlowDiskTest, LeadersAreElectedSoonAfterANeededDiskHasHungForLong) {
+  produce_every_ms_ = 50;
+  cluster_.machine(2).Crash(/*silent=*/false);
+  for (const int64_t hang_s : {33, 70}) {
+    world_.fabric.RunFor(35 * kSecond);  // The last stall is no longer recent.
+    cluster_.machine(1).SetHangs(true);
+    world_.fabric.RunFor(hang_s * kSecond);
+    cluster_.machine(1).SetHangs(false);
+    world_.fabric.RunFor(5 * kSecond);
+    EXPECT_EQ(LivePartitionsLedBy(0) + LivePartitionsLedBy(1), kLivePartitions) << hang_s;
+  }
+}
+
 // The node runs for a tenth of each period of its quota, and its disk's threads in every fourth.
 TEST_F(SlowDiskTest, ANodeThatLacksCpuIsNotTakenForOneWithASlowDisk) {
   Machine& starved = cluster_.machine(1);
