@@ -418,12 +418,13 @@ class FetchRound : public std::enable_shared_from_this<FetchRound> {
     CAIRN_DCHECK_ON(call_->loop());
     if (has_ended()) return;
     CAIRN_DCHECK(!is_busy(), "the loop leaves the request alone while a step runs");
+    if (call_->abandoned()) return End();  // The session has freed the slots.
 
     std::vector<FetchPart*> unknown;
     for (FetchPart& part : parts_) {
       if (IsElsewhere(part) && NeedsEnd(part)) unknown.push_back(&part);
     }
-    if (unknown.empty() || call_->abandoned()) return Respond();
+    if (unknown.empty()) return Respond();
 
     phase_ = Phase::kBusy;
     session_.SetWake(nullptr);

@@ -114,5 +114,28 @@ TEST_F(KafkaFetchTest, AGatewayServesAConsumerThatNeverWaitsAtAnyPace) {
   }
 }
 
+// Only AddressSanitizer notices if the waiting request uses its connection's freed session.
+TEST_F(KafkaFetchTest, AGatewayDropsTheWaitingFetchOfAClientThatHasLeft) {
+  const Machine& gateway = cluster_.machine(Serves(cluster_.machine(0)) ? 1 : 0);
+  const auto end = FindLeader()->node().host().Find(group_)->partition->high_watermark();
+  kafka::FetchRequest request{.max_wait_ms = 2'000, .min_bytes = 1};
+  request.topics.push_back(
+      {.name = "t",
+       .partitions = {{.offset = static_cast<int64_t>(end.value()), .max_bytes = 1'000}}});
+
+  for (const bool leaves : {true, false}) {
+    bool is_answered = false;
+    auto connection = std::make_shared<KafkaConnection>(world_, "client");
+    connection->Open(*client_network_, base::StrCat(gateway.host(), ":", kGatewayPort));
+    connection->Send<kafka::FetchResponse>(request, 11, [&](const kafka::FetchResponse* response) {
+      is_answered = response != nullptr;
+    });
+    world_.fabric.RunFor(kSecond);
+    if (leaves) connection.reset();
+    world_.fabric.RunFor(3 * kSecond);
+    EXPECT_EQ(is_answered, !leaves);
+  }
+}
+
 }  // namespace
 }  // namespace cairn::sim
