@@ -84,14 +84,11 @@ class ClusterDamageWithoutJournalTest : public ClusterDamageTest {
 
 TEST_F(ClusterDamageWithoutJournalTest, WithTwoOfThreeDamagedNothingIsCutAndWhoAsksIsToldWhy) {
   ProduceSome(kSome);
-  // All of them end, the leader last: another one would begin its term with an entry.
+  // The third node misses the last entries, so it cannot repair them.
+  cluster_.Kill(2);
+  ProduceSome(kSome);
+  for (size_t node = 0; node < 2; ++node) cluster_.Kill(node);
   std::vector<std::string> before;
-  const size_t leader = cluster_.AwaitLeader();
-  for (size_t node = 0; node < cluster_.size(); ++node) {
-    if (node != leader) cluster_.Kill(node);
-  }
-  cluster_.Kill(leader);
-  // The last entry, which the third node cannot know to be committed.
   const auto flip = [this](size_t node) { FlipByte(node, StoredBytes(node).size() - 4); };
   for (size_t node = 0; node < 2; ++node) {
     ASSERT_NO_FATAL_FAILURE(flip(node));
