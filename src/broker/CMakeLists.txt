@@ -4,5 +4,5 @@ cairn_layer(broker JOINS archive
           internal_topic.cc journal_recovery.cc schema_checks.cc schema_topic.cc shard_transactions.cc transaction_states.cc stored_kafka_configs.cc topic_configs.cc waiting_readers.cc
   DEPENDS cairn::archive cairn::consensus cairn::kafka cairn::log cairn::env cairn::base cairn::json)
 cairn_test(broker
-  SOURCES append_chains_test.cc batch_rules_test.cc compaction_settings_test.cc data_directory_test.cc forgotten_producers_test.cc partition_read_test.cc producer_snapshot_test.cc producer_states_test.cc replica_store_test.cc restore_release_test.cc schema_checks_test.cc state_log_test.cc topic_configs_test.cc transaction_states_test.cc waiting_readers_test.cc
+  SOURCES append_chains_test.cc batch_rules_test.cc compaction_settings_test.cc data_directory_test.cc forgotten_producers_test.cc partition_read_test.cc producer_snapshot_test.cc producer_states_test.cc replica_store_test.cc replica_table_test.cc restore_release_test.cc schema_checks_test.cc state_log_test.cc topic_configs_test.cc transaction_states_test.cc waiting_readers_test.cc
   DEPENDS cairn::env_testing)

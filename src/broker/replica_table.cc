@@ -30,15 +30,14 @@ std::shared_ptr<const HostedReplica> ReplicaTable::Set(
     GroupId group, std::shared_ptr<const HostedReplica> hosted) {
   Stripe& stripe = stripes_[consensus::SpreadOf(group) % kStripes];
   const bool removes = hosted == nullptr;
-  {
-    const base::MutexLock lock(stripe.mutex);
-    stripe.replicas[group].swap(hosted);
-    if (removes) stripe.replicas.erase(group);
-  }
-
-  std::shared_ptr<const ReplicaList::Elements> stale;  // It is freed outside the lock.
+  std::shared_ptr<const ReplicaList::Elements> stale;  // It is freed outside the locks.
   const base::MutexLock lock(all_mutex_);
   stale.swap(all_);
+
+  // A health check that finds the replica must also learn that it is new.
+  const base::MutexLock of_stripe(stripe.mutex);
+  stripe.replicas[group].swap(hosted);
+  if (removes) stripe.replicas.erase(group);
   changed_.Note(group);
   if (removes) ++removals_;
   return hosted;
