@@ -1,5 +1,12 @@
 # Everything here is a package of Debian 12 and 13; scripts/install-dependencies names them.
 
+# CMake also searches its own installation. The one from conda-forge has other builds of c-ares, curl and OpenSSL.
+cmake_path(GET CMAKE_ROOT PARENT_PATH cmake_data_directory)
+cmake_path(GET cmake_data_directory PARENT_PATH cmake_prefix)
+if(NOT cmake_prefix MATCHES "^(/|/usr|/usr/local)$")
+  list(REMOVE_ITEM CMAKE_SYSTEM_PREFIX_PATH "${cmake_prefix}")
+endif()
+
 # What the client library needs. Its targets are for whoever links it, too.
 if(CAIRN_CLIENT_ONLY)
   set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)
