@@ -217,6 +217,12 @@ void SimNetwork::SetLinkSpeed(const std::string& host, uint64_t bytes_per_second
   }
 }
 
+bool SimNetwork::HasSlowLink(const std::string& host) const {
+  const auto congested = congested_until_ns_.find(host);
+  return slow_links_.contains(host) ||
+         (congested != congested_until_ns_.end() && clock_.MonotonicNs() < congested->second);
+}
+
 int64_t SimNetwork::PassLinks(const std::string& from, const std::string& to, size_t bytes) {
   int64_t passed_ns = clock_.MonotonicNs();
   const auto pass = [&](const std::string& host, int64_t SlowLink::*busy_until_ns) {
@@ -225,6 +231,7 @@ int64_t SimNetwork::PassLinks(const std::string& from, const std::string& to, si
     const uint64_t takes_ns = uint64_t{bytes} * 1'000'000'000 / link->second.bytes_per_second;
     passed_ns = std::max(passed_ns, link->second.*busy_until_ns) + static_cast<int64_t>(takes_ns);
     link->second.*busy_until_ns = passed_ns;
+    congested_until_ns_[host] = std::max(congested_until_ns_[host], passed_ns);
   };
   pass(from, &SlowLink::sends_until_ns);
   pass(to, &SlowLink::receives_until_ns);

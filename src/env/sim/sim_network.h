@@ -82,7 +82,8 @@ class SimNetwork {
   // As Options::bytes_per_second. Unlike on a slow link, a busy stream delays no other one.
   void SetStreamSpeed(uint64_t bytes_per_second) { options_.bytes_per_second = bytes_per_second; }
   void EndLinkSpeeds() { slow_links_.clear(); }
-  bool HasSlowLink(const std::string& host) const { return slow_links_.contains(host); }
+  // Also true after the limit has ended, until the bytes that it has delayed have passed.
+  bool HasSlowLink(const std::string& host) const;
   // Whether what one of the two sends gets to the other, in both directions.
   bool Connects(const std::string& a, const std::string& b) const {
     return !IsCut(a, b) && !IsCut(b, a);
@@ -148,7 +149,8 @@ class SimNetwork {
     int64_t sends_until_ns = 0;
     int64_t receives_until_ns = 0;
   };
-  std::map<std::string, SlowLink> slow_links_;  // by host
+  std::map<std::string, SlowLink> slow_links_;         // by host
+  std::map<std::string, int64_t> congested_until_ns_;  // by host
   uint64_t next_stream_ = 1;
   std::map<uint64_t, std::weak_ptr<Stream>> streams_;  // in the order of their making
   struct BoundDatagram {

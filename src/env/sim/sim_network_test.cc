@@ -309,6 +309,30 @@ TEST_F(SimNetworkTest, AllStreamsOfAHostShareItsLink) {
   }
 }
 
+TEST_F(SimNetworkTest, ALinkIsSlowUntilItsBacklogHasPassed) {
+  SimNetwork fabric(clock_, executor_, random_);
+  const auto x = fabric.AddHost("x", executor_);
+  const auto y = fabric.AddHost("y", executor_);
+  const auto listener = y->Listen("y:0").value();
+  std::unique_ptr<Reader> server;
+  std::unique_ptr<Connection> client;
+  listener->Accept([&](auto c) { server = std::make_unique<Reader>(std::move(c).value()); });
+  x->Connect(listener->local_address(), [&](auto c) { client = std::move(c).value(); });
+  executor_.RunFor(kSecond);
+
+  fabric.SetLinkSpeed("y", 10'000);
+  Write(*client, Pattern(50'000));
+  executor_.RunFor(kSecond);
+  fabric.SetLinkSpeed("y", 0);
+  executor_.RunFor(2 * kSecond);
+  EXPECT_LT(server->data.size(), 50'000u);
+  EXPECT_TRUE(fabric.HasSlowLink("y"));
+
+  executor_.RunFor(3 * kSecond);
+  EXPECT_EQ(server->data.size(), 50'000u);
+  EXPECT_FALSE(fabric.HasSlowLink("y"));
+}
+
 // Everything a run shows, as text.
 std::string Trace(uint64_t seed) {
   SimClock clock;
