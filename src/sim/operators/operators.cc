@@ -5,6 +5,7 @@
 
 #include "base/strings.h"
 #include "cluster/plan/command.h"
+#include "consensus/raft/raft_replica.h"
 #include "env/random_uuid.h"
 #include "sim/operators/restored_topic.h"
 #include "sim/workload.h"
@@ -24,6 +25,12 @@ constexpr int64_t kMostAwayMs = 60'000;
 constexpr size_t kMostCopies = 4;
 
 const auto kIgnore = [](const absl::StatusOr<cluster::CommandResult>&) {};
+
+bool IsSoleVoterSomewhere(const Machine& machine) {
+  return std::ranges::any_of(machine.Replicas(), [&](const auto& replica) {
+    return replica->Status().configuration.IsSoleVoter(machine.node().id());
+  });
+}
 
 bool HasMemberNamed(const cluster::Metadata& metadata, const std::string& name) {
   return std::ranges::any_of(metadata.nodes, [&](const auto& node) {
@@ -263,7 +270,9 @@ void Operators::Restore() {
   const auto number = cluster_.AnyWorking();
   if (!number || copies_.size() >= kMostCopies) return;
   const Machine& machine = cluster_.machine(*number);
-  if (!machine.rotten()) copies_[machine.node().id()] = machine.CopyDisk();
+  // The copy of a sole voter elects itself before it meets a peer (docs/adr/0087).
+  if (machine.rotten() || IsSoleVoterSomewhere(machine)) return;
+  copies_[machine.node().id()] = machine.CopyDisk();
 }
 
 void Operators::InsertOldVolume() {
