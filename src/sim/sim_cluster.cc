@@ -197,7 +197,7 @@ std::string SimCluster::UnsettledMachine(const Machine& machine) const {
   return "";
 }
 
-std::string SimCluster::Unsettled(bool with_placement) {
+std::string SimCluster::UnsettledFor(Goal goal) {
   for (const auto& machine : machines_) {
     if (!machine->in_service()) continue;
     if (const std::string why = UnsettledMachine(*machine); !why.empty()) {
@@ -221,14 +221,14 @@ std::string SimCluster::Unsettled(bool with_placement) {
                           status.high_watermark.value(), " only, trouble: ", status.trouble);
     }
   }
-  if (with_placement) {
+  if (goal == Goal::kPlacement) {
     if (std::string why = UnsettledController(); !why.empty()) {
       return base::StrCat("the controller's group: ", why);
     }
   }
   for (const auto& [number, topic] : view->metadata.topics) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
-      std::string why = UnsettledPartition(view->metadata, topic, i, with_placement);
+      std::string why = UnsettledPartition(view->metadata, topic, i, goal);
       if (!why.empty()) return base::StrCat(view->metadata.GroupText(topic.group(i)), ": ", why);
     }
   }
@@ -237,7 +237,7 @@ std::string SimCluster::Unsettled(bool with_placement) {
 
 std::string SimCluster::UnsettledPartition(const cluster::Metadata& metadata,
                                            const cluster::Topic& topic, size_t partition,
-                                           bool with_placement) {
+                                           Goal goal) {
   const GroupId group = topic.group(partition);
   const cluster::PartitionInfo& info = topic.partitions[partition];
   std::optional<consensus::ReplicaStatus> leading;
@@ -249,9 +249,10 @@ std::string SimCluster::UnsettledPartition(const cluster::Metadata& metadata,
   }
   if (!leading) return "nobody leads";
   for (const consensus::Member& member : leading->configuration.members()) {
+    if (goal == Goal::kVoters && !leading->configuration.IsVoter(member.node)) continue;
     const auto number = MachineOf(member.node);
     if (!number) {
-      if (with_placement) {
+      if (goal == Goal::kPlacement) {
         return base::StrCat(metadata.NodeText(member.node), " is still among its members ",
                             leading->configuration.ToString(), ", led by node ",
                             leading->leader.value(), ", wanted ",
@@ -291,7 +292,7 @@ std::string SimCluster::UnsettledPartition(const cluster::Metadata& metadata,
                           " only, trouble: ", hosted->replica->Status().trouble);
     }
   }
-  if (!with_placement) return "";
+  if (goal != Goal::kPlacement) return "";
   if (static_cast<int32_t>(info.replicas.size()) < metadata.ReplicationFactor(topic)) {
     return base::StrCat("has ", info.replicas.size(), " replicas of ",
                         metadata.ReplicationFactor(topic));

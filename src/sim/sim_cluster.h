@@ -62,12 +62,19 @@ class SimCluster {
 
   // Whether every node is up and a member, every partition has the replicas it should have, all of
   // them have all that is committed, and somebody leads each. Otherwise what is missing.
-  std::string Unsettled(bool with_placement);
+  std::string Unsettled(bool with_placement) {
+    return UnsettledFor(with_placement ? Goal::kPlacement : Goal::kMembers);
+  }
+  // As Unsettled(false), but replicas that do not vote yet may be incomplete.
+  std::string UnsettledVoters() { return UnsettledFor(Goal::kVoters); }
   // Metadata with fewer topics than this is known to be old.
   void SetLeastTopics(size_t topics) { least_topics_ = topics; }
   bool knows_topics() const { return Metadata()->metadata.topics.size() >= least_topics_; }
 
  private:
+  enum class Goal : uint8_t { kVoters, kMembers, kPlacement };
+
+  std::string UnsettledFor(Goal goal);
   static Machine::Options OptionsOf(std::string name);
   void PutInRack(Machine& machine);
   std::string UnsettledMachine(const Machine& machine) const;
@@ -76,7 +83,7 @@ class SimCluster {
       const std::function<std::shared_ptr<consensus::RaftReplica>(Machine&)>& replica_on) const;
   std::string UnsettledController() const;
   std::string UnsettledPartition(const cluster::Metadata& metadata, const cluster::Topic& topic,
-                                 size_t partition, bool with_placement);
+                                 size_t partition, Goal goal);
 
   World& world_;
   const std::string name_;

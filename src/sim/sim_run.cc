@@ -194,9 +194,10 @@ class Run {
       return workload_.Probes();
     });
     served_ms_ = world_.now_ms() - healed_ms;
+    // The balancer may begin a move at any time, so new replicas have until the next deadline.
     world_.Expect(kCatchUpMs - served_ms_, "not every replica is complete", [this] {
       faults_.LookAfterEnded();
-      return cluster_.Unsettled(false);
+      return cluster_.UnsettledVoters();
     });
     cluster_.LookAtAll();
     world_.Expect(1'000, "something is lost", [this] { return cluster_.history().Missing(); });
