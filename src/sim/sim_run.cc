@@ -236,10 +236,21 @@ class Run {
     }
     if (options_.faults.Has(Fault::kClock)) ConfirmLoneClock();
     Phase(&FeatureWorkload::Rest);
-    world_.Expect(kWellMs, "not every node says that all is well", [this] {
+    ExpectAllIsWell();
+  }
+
+  // The balancer moves replicas in rounds, and the cluster looks settled between two of them.
+  void ExpectAllIsWell() {
+    constexpr std::string_view kWhat = "not every node says that all is well";
+    bool has_moves = false;
+    const auto complaints = [&] {
       faults_.LookAfterEnded();
+      has_moves = has_moves || !cluster_.Unsettled(true).empty();
       return why_.Complaints();
-    });
+    };
+    if (world_.RunUntil(kWellMs, complaints)) return;
+    if (has_moves) return world_.Expect(kPlaceMs, kWhat, complaints);
+    world_.Find(base::StrCat(kWhat, " after ", kWellMs / 1000, " s: ", complaints()));
   }
 
   // A node without peers cannot tell a corrected clock from a wrong one, and asks its operator.
