@@ -44,7 +44,9 @@ void StepCheck::LookAtNodes() {
   std::set<NodeId> with_space;
   for (const size_t number : cluster_.InService()) {
     Machine& machine = cluster_.machine(number);
-    if (!machine.works() || !machine.takes_writes()) continue;
+    // A starved machine may have run between two looks, and been paused again.
+    const bool has_run = std::exchange(pauses_[number], machine.pauses()) != machine.pauses();
+    if (!(machine.works() || (has_run && machine.up())) || !machine.takes_writes()) continue;
     const NodeId node = machine.node().id();
     nodes_.try_emplace(node);
     running.insert(node);

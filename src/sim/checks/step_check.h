@@ -47,6 +47,7 @@ class StepCheck {
   SimCluster& cluster_;
   World& world_;
   std::map<NodeId, NodeFaults> nodes_;
+  std::map<size_t, uint64_t> pauses_;  // by machine, as of the last look
   std::map<GroupId, LedGroup> groups_;
   int64_t rest_ms_ = -1;  // of the last NoteFaultsAtRest
 };
