@@ -165,6 +165,11 @@ Offset History::MayBeginAt(GroupId id) const {
   return group == groups_.end() ? Offset() : group->second.asked_to_delete;
 }
 
+Offset History::FurthestStart(GroupId id) const {
+  const auto group = groups_.find(id);
+  return group == groups_.end() ? Offset() : group->second.start;
+}
+
 // False after a finding.
 bool History::Take(GroupId id, Group& group, const log::Entry& entry, const std::string& who) {
   const log::EntryHeader& h = entry.header;

@@ -64,6 +64,8 @@ class History {
   std::string ShowsDeleted(GroupId group, Offset log_start) const;
   // Up to here records may be missing though no retention removed them.
   Offset MayBeginAt(GroupId group) const;
+  // The highest start that any replica's log has had, including replicas that were removed since.
+  Offset FurthestStart(GroupId group) const;
 
   // The topic of this name will begin with what these groups have before the offsets.
   struct Past {

@@ -188,14 +188,11 @@ class QueueWorkload final : public FeatureWorkload {
                                                                broker::Isolation::kCommitted));
     Offset start = leader->partition->log_start();
     CAIRN_RETURN_IF_ERROR(VisitJobRecords(*log, start, visit));
-    if (topic == kKeptTopic) start = cluster_.history().MayBeginAt(leader->spec.group);
-    // Each replica applies retention itself, and another one may have led before.
-    for (const size_t number : cluster_.InService()) {
-      if (topic == kKeptTopic || !cluster_.machine(number).up()) continue;
-      const auto other = cluster_.machine(number).node().host().Find(leader->spec.group);
-      if (other != nullptr && other->partition != nullptr) {
-        start = std::max(start, other->partition->log_start());
-      }
+    if (topic == kKeptTopic) {
+      start = cluster_.history().MayBeginAt(leader->spec.group);
+    } else {
+      // Each replica applies retention itself, and another one may have led before.
+      start = std::max(start, cluster_.history().FurthestStart(leader->spec.group));
     }
     return static_cast<int64_t>(start.value());
   }
