@@ -63,6 +63,8 @@ endif()
 find_program(CAIRN_MOLD mold)
 if(CAIRN_MOLD AND NOT CMAKE_CROSSCOMPILING) # packaging/portable/arm64.cmake chooses its own linker
   add_link_options(-fuse-ld=mold)
+  # Debian 13's mold cannot read the linker script by which GCC adds libatomic, and cairn does not use that library.
+  add_link_options($<$<CXX_COMPILER_ID:GNU>:-fno-link-libatomic>)
 endif()
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Wcast-align -Wunused
