@@ -44,7 +44,20 @@ void WhyCheck::Start() {
   });
 }
 
+// A node can restart between two looks, and lead again at once.
+void WhyCheck::ForgetRestartedLeaders() {
+  for (const size_t number : cluster_.InService()) {
+    const Machine& machine = cluster_.machine(number);
+    const uint64_t boot = machine.boot_number();
+    if (!machine.up() || std::exchange(boots_[number], boot) == boot) continue;
+    for (const auto& replica : machine.Replicas()) {
+      if (replica->is_leader()) led_since_ms_.erase(replica->group());
+    }
+  }
+}
+
 void WhyCheck::Poll() {
+  ForgetRestartedLeaders();
   const int64_t now_ms = world_.now_ms();
   uint64_t pauses = 0;
   for (const size_t number : cluster_.InService()) pauses += cluster_.machine(number).pauses();

@@ -42,6 +42,7 @@ class WhyCheck {
   template <typename Done>
   void Ask(size_t number, const Done& done);
   void Poll();
+  void ForgetRestartedLeaders();
   void Judge(const std::string& key, int64_t since_ms, const std::string& asked,
              const Answer& answer);
 
@@ -67,6 +68,7 @@ class WhyCheck {
   };
   std::map<std::pair<size_t, GroupId>, Progress> progress_;
   size_t next_ = 0;      // who is asked next
+  std::map<size_t, uint64_t> boots_;  // by machine, at the last look
   uint64_t pauses_ = 0;  // of all machines, at the last look
 
   struct Question {
