@@ -161,13 +161,12 @@ class Restoration {
       return Find(one, base::StrCat("ends at offset ", one.cut.end.offset.value(), " of ",
                                     lost_.history().Shown(one.old_group).value()));
     }
-    const auto start = Await<absl::Status>([&](auto done) {
-      partition.AwaitPlace(broker::LogPlace::Start(), broker::EndIs::kAny, std::move(done));
-    });
-    if (!start || !start->ok() || partition.log_start() != one.start()) {
-      return Find(one, base::StrCat("begins at offset ", partition.log_start().value(), ", not ",
-                                    one.start().value(), ": ",
-                                    start.value_or(absl::OkStatus()).ToString()));
+    const auto start = AwaitStart(partition);
+    if (!start.ok())
+      return Find(one, base::StrCat("does not know where it begins: ", start.status().ToString()));
+    if (*start != one.start()) {
+      return Find(one,
+                  base::StrCat("begins at offset ", start->value(), ", not ", one.start().value()));
     }
     const std::optional<log::Entry> last = ReadBack(one, partition, one.start());
     if (world_.failed()) return;
@@ -328,18 +327,27 @@ class Restoration {
     }));
   }
 
+  // A node that becomes the leader forgets the archive's start, and then searches it again.
+  absl::StatusOr<Offset> AwaitStart(broker::Partition& partition) {
+    constexpr int kMostSearches = 3;
+    for (int searches = 1;; ++searches) {
+      const auto searched = Await<absl::Status>([&](auto done) {
+        partition.AwaitPlace(broker::LogPlace::Start(), broker::EndIs::kAny, std::move(done));
+      });
+      CAIRN_RETURN_IF_ERROR(searched.value_or(absl::UnavailableError("no answer")));
+      auto start = partition.Find(broker::LogPlace::Start());
+      if (!absl::IsUnavailable(start.status()) || searches == kMostSearches) return start;
+    }
+  }
+
   void ExamineRest(const RestoredPartition& one) {
     const auto found = node().FindPartition(one.topic, one.number);
     if (!found.ok()) return Find(one, found.status().ToString());
     broker::Partition& partition = **found;
-    const auto start = Await<absl::Status>([&](auto done) {
-      partition.AwaitPlace(broker::LogPlace::Start(), broker::EndIs::kAny, std::move(done));
-    });
-    if (!start || !start->ok()) {
-      return Find(one, base::StrCat("does not know where it begins: ",
-                                    start.value_or(absl::OkStatus()).ToString()));
-    }
-    const Offset begin = partition.log_start();
+    const auto start = AwaitStart(partition);
+    if (!start.ok())
+      return Find(one, base::StrCat("does not know where it begins: ", start.status().ToString()));
+    const Offset begin = *start;
     const uint64_t bytes_before = read_bytes_;
     ReadBack(one, partition, begin);
     // Objects hold more bytes than their records, and those of a quiet topic far more.

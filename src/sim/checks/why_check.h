@@ -67,9 +67,9 @@ class WhyCheck {
     int64_t set_ms;
   };
   std::map<std::pair<size_t, GroupId>, Progress> progress_;
-  size_t next_ = 0;      // who is asked next
+  size_t next_ = 0;                   // who is asked next
   std::map<size_t, uint64_t> boots_;  // by machine, at the last look
-  uint64_t pauses_ = 0;  // of all machines, at the last look
+  uint64_t pauses_ = 0;               // of all machines, at the last look
 
   struct Question {
     bool answered = false;
