@@ -80,7 +80,7 @@ absl::StatusOr<Hello> DecodeHello(const Frame& frame) {
   Reader reader(frame.control);
   reader.Take(hello.version_min).Take(hello.version_max).Take(purpose).Take(hello.target);
   reader.Require(hello.version_min <= hello.version_max && purpose >= 1 && purpose <= 2);
-  hello.purpose = static_cast<PeerPurpose>(purpose);
+  hello.purpose = purpose == 1 ? PeerPurpose::kPeer : PeerPurpose::kCalls;
   TakeIdentity(reader, hello.from);
   hello.target_name = TakeRun(reader, hello.from);
   TakeMark(reader, hello.target_mark);
