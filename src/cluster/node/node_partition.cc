@@ -111,6 +111,8 @@ std::shared_ptr<RemoteLog> NodePartition::Remote(
 }
 
 bool NodePartition::SpeaksForLeader(const broker::HostedReplica& local) const {
+  // A replaced leader steps down only when it has stored the new term, which a hung disk prevents.
+  if (core_.leaders.Find(group_).term > local.replica->published_term()) return false;
   return local.replica->serves_reads() ||
          (reads_ != ReadsFrom::kLeader && reads_ != ReadsFrom::kLeaderForNode &&
           IsAuthority(local, core_.id(), core_.metadata()->metadata));

@@ -32,10 +32,10 @@ class KafkaFetchTest : public SimClusterTest {
   }
 
   // Without a leader epoch, like older clients and those of a gateway.
-  kafka::ErrorCode FetchError(const Machine& asked, int64_t offset,
+  kafka::ErrorCode FetchError(const std::string& address, int64_t offset,
                               kafka::FetchRequest request = {}) {
     const auto connection = std::make_shared<KafkaConnection>(world_, "client");
-    connection->Open(*client_network_, asked.address());
+    connection->Open(*client_network_, address);
     request.topics.push_back({.name = "t", .partitions = {{.offset = offset, .max_bytes = 1000}}});
     std::optional<int16_t> error;
     connection->Send<kafka::FetchResponse>(request, 11,
@@ -53,13 +53,39 @@ class KafkaFetchTest : public SimClusterTest {
 
 TEST_F(KafkaFetchTest, OnlyAConfirmedLeaderReportsAnOffsetBeyondItsLog) {
   Machine& leader = *FindLeader();
-  EXPECT_EQ(FetchError(leader, 1'000), kafka::ErrorCode::kOffsetOutOfRange);
+  EXPECT_EQ(FetchError(leader.address(), 1'000), kafka::ErrorCode::kOffsetOutOfRange);
   for (size_t at = 0; at < cluster_.size(); ++at) {
     const Machine& other = cluster_.machine(at);
     if (&other != &leader) world_.network.CutBoth(leader.host(), other.host());
   }
   ASSERT_TRUE(Serves(leader));
-  EXPECT_EQ(FetchError(leader, 1'000), kafka::ErrorCode::kNotLeader);
+  EXPECT_EQ(FetchError(leader.address(), 1'000), kafka::ErrorCode::kNotLeader);
+}
+
+// The replica steps down only when it has stored the new term, which its hung disk prevents.
+TEST_F(KafkaFetchTest, AGatewayThatKnowsOfANewLeaderDoesNotReadItsReplacedReplica) {
+  Machine& old_leader = *FindLeader();
+  const auto replaced = old_leader.node().host().Find(group_);
+  old_leader.SetHangs(true);
+  const NodeId next = cluster_.machine(&old_leader == &cluster_.machine(0) ? 1 : 0).node().id();
+  old_leader.node().host().executors(group_).loop->Post(
+      [replaced, next] { EXPECT_TRUE(replaced->replica->Transfer(next).ok()); });
+  ASSERT_TRUE(RunUntil([&] { return !Serves(old_leader) && FindLeader() != nullptr; }));
+
+  const auto current = FindLeader()->node().host().Find(group_)->partition;
+  int stored = 0;
+  for (int i = 0; i < 2; ++i) {
+    log::BatchBuilder builder;
+    builder.Add(base::StrCat("later-", i), "value", world_.clock.WallMs());
+    current->Produce(builder.Take(), std::nullopt, [&](const auto& done) { stored += done.ok(); });
+  }
+  ASSERT_TRUE(RunUntil([&] { return stored == 2; }));
+  ASSERT_TRUE(replaced->replica->serves_reads());
+
+  const auto last = static_cast<int64_t>(current->high_watermark().value()) - 1;
+  EXPECT_EQ(FetchError(base::StrCat(old_leader.host(), ":", kGatewayPort), last,
+                       {.max_wait_ms = 500, .min_bytes = 1}),
+            kafka::ErrorCode::kNone);
 }
 
 TEST_F(KafkaFetchTest, AFailedReadIsAStorageError) {
@@ -69,7 +95,7 @@ TEST_F(KafkaFetchTest, AFailedReadIsAStorageError) {
   ASSERT_TRUE(RunUntil([&] { return Settled(); }));
   Machine& leader = *FindLeader();
   leader.SetReadErrors(1'000);
-  EXPECT_EQ(FetchError(leader, 0), kafka::ErrorCode::kStorageError);
+  EXPECT_EQ(FetchError(leader.address(), 0), kafka::ErrorCode::kStorageError);
 }
 
 TEST_F(KafkaFetchTest, MinBytesDelaysTheEndOfALogButNoBacklog) {
@@ -80,7 +106,7 @@ TEST_F(KafkaFetchTest, MinBytesDelaysTheEndOfALogButNoBacklog) {
       1;
   for (const int64_t offset : {int64_t{0}, last}) {
     const int64_t began_ns = world_.clock.MonotonicNs();
-    EXPECT_EQ(FetchError(*FindLeader(), offset, request), kafka::ErrorCode::kNone);
+    EXPECT_EQ(FetchError(FindLeader()->address(), offset, request), kafka::ErrorCode::kNone);
     EXPECT_EQ(world_.clock.MonotonicNs() - began_ns > 2 * kSecond, offset == last);
   }
 }
