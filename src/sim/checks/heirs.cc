@@ -380,8 +380,10 @@ class Restoration {
     if (!written_ms.ok()) return Find(one, written_ms.status().ToString());
     // New objects stay, and so do those that a clock which was ahead makes look new.
     if (*written_ms > inherited_ms_) return;
+    const auto log_start = AwaitStart(partition);
+    if (!log_start.ok()) return Find(one, log_start.status().ToString());
     const uint64_t bytes_before = read_bytes_;
-    ReadBack(one, partition, std::max(starts[1], partition.log_start()));
+    ReadBack(one, partition, std::max(starts[1], *log_start));
     world_.coverage.Judged("inherited-retention");
     if (read_bytes_ - bytes_before >= kKeptBytes) {
       Find(one, base::StrCat("retention keeps the inherited object at offset ", starts[0].value(),
