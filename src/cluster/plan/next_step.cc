@@ -145,7 +145,9 @@ class Planner {
       for (const NodeId node : *wanted) {
         if (now_.Contains(node)) continue;
         const MemberView view = ViewOf(node);
-        if (!view.reachable) {
+        if (!view_.members.contains(node)) {
+          NoteSilent(node, "the leader has not reported yet whether it can add " + name_(node));
+        } else if (!view.reachable) {
           NoteSilent(node, name_(node) + " does not answer and cannot be added");
         } else if (view.may_hold_old_log) {
           Note(name_(node) + " must first discard its outdated log of this compacted topic");

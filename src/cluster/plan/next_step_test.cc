@@ -252,6 +252,13 @@ TEST(NextStepTest, LeadershipGoesToThePreferredWhenItIsSteady) {
             "waits: node 2 should lead and will take over once it has been responsive for 10 s");
 }
 
+TEST(NextStepTest, AReportFromBeforeAMoveDoesNotBlameItsTarget) {
+  GroupView view = Group({1, 2, 3});
+  view.members.erase(NodeId(4));
+  EXPECT_EQ(Next(view, Target({1, 2, 4})),
+            "waits: the leader has not reported yet whether it can add node 4");
+}
+
 TEST(NextStepTest, StandbysOfGroupZeroComeAndGo) {
   GroupTarget target{.voters = Ids({1, 2, 3}), .standbys = Ids({4, 5})};
   EXPECT_EQ(Next(Group({1, 2, 3}), target), "add 4: 1 2 3 4(standby)");
