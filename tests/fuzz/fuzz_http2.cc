@@ -76,6 +76,7 @@ void Run(uint64_t seed, std::string_view bytes) {
   CAIRN_CHECK(client.ended, "no client holds a connection for ever");
   client.connection.reset();
   listener.reset();
+  services.FinishBusy();
   bool stopped = false;
   connections.Stop(0, [&] { stopped = true; });
   executor.RunFor(kSecondNs);
