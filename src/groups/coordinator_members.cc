@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "env/ownership.h"
 #include "groups/coordinator.h"
+#include "groups/share/share_group.h"
 #include "groups/withheld_topics.h"
 #include "kafka/subscription.h"
 
@@ -55,7 +56,10 @@ bool LeaderHasMissedPartitions(const GroupRecord& group, const std::string& inst
 // ---- groups ----
 
 void Coordinator::OpenStored(const std::string& group, const GroupTable::Entry& entry) {
-  if (entry.share != nullptr) return void(InstallShareGroup(*entry.share));
+  if (entry.share != nullptr) {
+    InstallShareGroup(*entry.share);
+    return FindShareGroup(group)->AwaitSettings(barrier_);
+  }
   if (entry.stored.empty() && entry.consumers.empty()) return;
   // They could be read when they were applied.
   GroupRecord stored{.id = group};

@@ -69,6 +69,11 @@ ShareGroup::ShareGroup(Dependencies dependencies, const ShareTable& stored)
 
 cluster::Node& ShareGroup::node() const { return dependencies_.coordinators.node(); }
 
+void ShareGroup::AwaitSettings(TopicBarrier& barrier) {
+  awaits_settings_ = true;
+  barrier.Await(scope_.Guard([this](bool /*is_confirmed*/) { awaits_settings_ = false; }));
+}
+
 // A node that has just started may have old settings.
 bool ShareGroup::MayChange() const {
   return !dependencies_.is_read_only() && node().gate().caught_up();
@@ -89,13 +94,22 @@ const ShareQueue::Conditions& ShareGroup::Refresh() {
     declared_ = cluster::DeclaredTopics(settings_);
     conditions_.rules = DeliveryRulesOf(settings_);
     conditions_.keeps_failed = !is_informed || !cluster::DiscardsFailedJobs(settings_);
-    conditions_.is_paused = TextOf(settings_, cluster::kQueuePaused) == "true";
     conditions_.is_managed = Has(view->metadata, cluster::feature::kManagedQueues);
     conditions_.find_gaps = [&owner = node()](const SharePartition& id) {
       return owner.metadata()->metadata.GapsOf(id.topic, id.partition);
     };
   }
+  RefreshPause();
   return conditions_;
+}
+
+// A barrier tells a node with frozen metadata of the pause, too.
+void ShareGroup::RefreshPause() {
+  const auto view = node().gate().newest();
+  if (pause_version_ == view->applied) return;
+  pause_version_ = view->applied;
+  const auto settings = cluster::SettingsOfGroup(view->metadata.group_settings, id_);
+  conditions_.is_paused = TextOf(settings, cluster::kQueuePaused) == "true";
 }
 
 void ShareGroup::MeasureRoom() {
@@ -264,7 +278,7 @@ void ShareGroup::Exchange(const ShareExchangeCall& call, AnswerDone<ShareExchang
   int64_t not_due = 0;
   for (const ReadNote& note : call.notes) not_due += note.due_ms ? note.end - note.first : 0;
   const bool schedules = not_due > 0 && conditions_.is_managed;
-  const bool is_ready = MayChange() && (!schedules || CommitsManagedLevel());
+  const bool is_ready = MayChange() && !awaits_settings_ && (!schedules || CommitsManagedLevel());
   if (!is_ready) return done(ShareExchangeAnswer{ErrorCode::kCoordinatorLoading});
   const bool is_admitted = AdmitCall(call);
   if (!is_admitted) return done(ShareExchangeAnswer{ErrorCode::kCoordinatorLoading});

@@ -23,6 +23,7 @@
 #include "groups/share/dead_letters.h"
 #include "groups/share/share_members.h"
 #include "groups/share/share_queue.h"
+#include "groups/topic_barrier.h"
 #include "telemetry/duties.h"
 
 namespace cairn::groups {
@@ -53,6 +54,9 @@ class ShareGroup final : public AnyGroup {
 
   // The group did not exist before. If its first request is an exchange, the answer says so.
   void NoteCreated() { is_new_ = true; }
+  // For a group that was loaded: the previous coordinator may have known of a pause that this node
+  // has missed. Exchanges are refused until the barrier has passed or given up.
+  void AwaitSettings(TopicBarrier& barrier);
 
   // ---- workers ----
   void HandleHeartbeat(ShareBeat beat, absl::AnyInvocable<void(const ShareBeatAnswer&)> done);
@@ -115,6 +119,7 @@ class ShareGroup final : public AnyGroup {
   cluster::Node& node() const;
   // Updates conditions_. Each event begins with it, and ends with Store.
   const ShareQueue::Conditions& Refresh();
+  void RefreshPause();
   // Writes the changes, and acts on them. Returns false if there were none.
   bool Store(std::vector<std::string> records = {}, size_t growth = 0);
   void AfterWrites(Done done);
@@ -170,6 +175,7 @@ class ShareGroup final : public AnyGroup {
   const std::string id_;
   env::Scope scope_{dependencies_.executor};
   int64_t settings_version_ = -1;  // This is a version of the catalog.
+  std::optional<Offset> pause_version_;
   cluster::GroupSettings settings_;
   std::vector<std::string> declared_;
   ShareQueue::Conditions conditions_;
@@ -191,6 +197,7 @@ class ShareGroup final : public AnyGroup {
   int64_t started_version_ = -1;
   bool commits_level_ = false;
   bool is_new_ = false;
+  bool awaits_settings_ = false;
   bool is_frozen_ = false;  // The last Poll was not allowed to change anything.
 
   std::set<std::string> starting_topics_;

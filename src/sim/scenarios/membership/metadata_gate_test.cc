@@ -4,11 +4,15 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "archive/object_names.h"
 #include "broker/internal_topic.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "groups/groups_topic.h"
+#include "groups/share/call_with_retries.h"
+#include "groups/share/share_calls.h"
 #include "sim/checks/last_values.h"
 #include "sim/sim_cluster_testing.h"
 
@@ -101,6 +105,26 @@ TEST_F(MetadataGateTest, ALiftedRetentionRemovesNothingFromDiskOrArchive) {
 class RelayedBarrierTest : public MetadataGateTest {
  protected:
   RelayedBarrierTest() { cluster_.machine(1).SetVersion("0.7.0"); }
+
+  // Whether a worker at `machine` gets one of the first ten jobs of "t" from the queue "q".
+  bool GetsJob(Machine& machine) {
+    const groups::ShareExchangeCall call{
+        .group = "q",
+        .node = machine.node().id(),
+        .run = 1,
+        .ticket = ++ticket_,
+        .partitions = {{"t", topic()->id, 0}},
+        .steps = {{.worker = "w", .max_records = 1, .sources = {{0, 10}}}}};
+    const auto has_job = std::make_shared<std::optional<bool>>();
+    groups::CallWithRetries(machine.groups(), call, [has_job](const auto& answer) {
+      ASSERT_TRUE(answer.ok()) << answer.status();
+      *has_job = !answer->steps.at(0).grants.empty();
+    });
+    EXPECT_TRUE(RunUntil([&] { return has_job->has_value(); }));
+    return has_job->value_or(false);
+  }
+
+  int64_t ticket_ = 0;
 };
 
 TEST_F(RelayedBarrierTest, ALiftedRetentionRemovesNothingAndNothingWaits) {
@@ -114,6 +138,37 @@ TEST_F(RelayedBarrierTest, ALiftedRetentionRemovesNothingAndNothingWaits) {
   EXPECT_LT(holder().node().gate().waiting_ms(), 5'000);
   EXPECT_EQ(disk_start(), Offset());
   EXPECT_TRUE(HasFirstObject());
+}
+
+TEST_F(RelayedBarrierTest, AQueueStaysPausedAtANewCoordinatorThatHasMissedThePause) {
+  Place("t", {});
+  Produce(10);
+  const NodeId controller = holder().node().LeaderOf(cluster::kControllerGroup);
+  const NodeId first(controller == NodeId(1) ? 3 : 1);
+  Machine& coordinator = cluster_.machine(cluster_.MachineOf(first).value());
+  cluster::CreateTopic create{.name = std::string(broker::kGroupsTopic.name),
+                              .replication_factor = 2};
+  create.settings = broker::Apply({}, groups::GroupsTopicSettings());
+  create.partitions.assign(broker::kGroupsTopic.partitions, {first, NodeId(4)});
+  cluster_.OrderAndWait(create);
+  ASSERT_TRUE(RunUntil([&] { return cluster_.Unsettled(true).empty(); }));
+  bool has_job = false;
+  ASSERT_TRUE(RunUntil([&] { return has_job = has_job || GetsJob(coordinator); }));
+
+  CutOff();
+  ASSERT_TRUE(RunUntil([&] { return holder().node().gate().misses_changes(); }));
+  Change(cluster::ConfigureGroup{"q", {{std::string(cluster::kQueuePaused.name), "true"}}});
+  const GroupId group = cluster_.Metadata()
+                            ->metadata.FindTopic(create.name)
+                            ->group(static_cast<size_t>(broker::kGroupsTopic.PartitionOf("q")));
+  const auto led = coordinator.node().host().Find(group);
+  led->loop->Post([led] { EXPECT_TRUE(led->replica->Transfer(NodeId(4)).ok()); });
+  ASSERT_TRUE(RunUntil([&] { return holder().node().LeadershipOf(group).serves_here; }));
+  EXPECT_FALSE(GetsJob(holder()));
+
+  Change(cluster::ConfigureGroup{"q", {{std::string(cluster::kQueuePaused.name), std::nullopt}}});
+  Reconnect();
+  EXPECT_TRUE(GetsJob(holder()));
 }
 
 TEST_F(MetadataGateTest, ALiftedLocalRetentionTrimsNothing) {
