@@ -7,6 +7,7 @@
 
 #include "apps/access/acl_rules.h"
 #include "apps/admin/file_findings.h"
+#include "base/printable.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "security/acl/acl_enforcer.h"
