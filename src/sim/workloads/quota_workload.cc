@@ -90,13 +90,20 @@ class QuotaWorkload final : public FeatureWorkload {
     ChangeDefault();
   }
 
+  // Other workloads drain their backlogs within fixed times.
+  void Finish() override { cluster_.Order(DefaultQuota(std::nullopt)); }
+
  private:
+  static cluster::SetQuota DefaultQuota(std::optional<double> rate) {
+    return {.entity = {.client_id = ""},
+            .limits = {{cluster::QuotaKey::kProducerByteRate, rate},
+                       {cluster::QuotaKey::kConsumerByteRate, rate}}};
+  }
+
   void ChangeDefault() {
     std::optional<double> rate;
     if (!world_.Chance(200)) rate = static_cast<double>(kLowestDefaultRate * world_.Between(1, 3));
-    cluster_.Order(cluster::SetQuota{.entity = {.client_id = ""},
-                                     .limits = {{cluster::QuotaKey::kProducerByteRate, rate},
-                                                {cluster::QuotaKey::kConsumerByteRate, rate}}},
+    cluster_.Order(DefaultQuota(rate),
                    [this] { faults_.Later(2'000, 15'000, [this] { ChangeDefault(); }); });
   }
 };
