@@ -8,6 +8,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/replication_warning.h"
+#include "log/log.h"
 #include "mirror/compare.h"
 #include "mirror/source/source_logs.h"
 #include "mirror/tail_check.h"
