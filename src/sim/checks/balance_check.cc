@@ -81,6 +81,10 @@ void BalanceCheck::JudgeChange(const cluster::Metadata& now, GroupId group,
   // A replica on a failed disk is replaced like that of a dead node, wherever there is room.
   const auto failed = disk_failed_ms_.find(MachineOf(move.from)->name());
   if (failed != disk_failed_ms_.end() && world_.now_ms() - failed->second < kReportedMs) return;
+  // A move that a stopped node blocks keeps the voter that was to leave, whatever its rack.
+  const Machine& target = *MachineOf(move.to);
+  const bool is_kept = target.works() && target.node().host().Find(group) != nullptr;
+  if (is_kept && !MachineOf(move.from)->works()) return;
 
   ++moves_;
   world_.coverage.Judged("balance-move");
