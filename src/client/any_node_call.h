@@ -1,8 +1,6 @@
 // Calls that any node answers: to one after the other until one does.
 #pragma once
 
-#include <grpcpp/channel.h>
-
 #include <chrono>
 #include <cstdint>
 #include <functional>

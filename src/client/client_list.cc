@@ -1,5 +1,7 @@
 #include "client/client_list.h"
 
+#include <grpcpp/channel.h>
+
 #include "cairn/v1/admin.grpc.pb.h"
 #include "client/any_node_call.h"
 
