@@ -18,7 +18,18 @@ constexpr std::string_view kFileName = "producers.snapshot";
 constexpr uint64_t kMaxFileBytes = 64 << 20;
 // Followed by the length of the producers' part (4), that part, and the transactions' part.
 constexpr std::string_view kWithTransactionsMagic = "cairnpar1";
+// Followed by the new log's start (8), and the leader's state.
+constexpr std::string_view kForResetMagic = "cairnrst1";
 constexpr size_t kReplayBytes = 1 << 20;
+
+// Removes the prefix of WriteSnapshotForReset, and returns its offset; 0 if there is none.
+Offset TakeResetStart(std::string_view& bytes) {
+  constexpr size_t kPrefixBytes = kForResetMagic.size() + sizeof(uint64_t);
+  if (!bytes.starts_with(kForResetMagic) || bytes.size() < kPrefixBytes) return {};
+  const Offset start(base::LoadLittleEndian<uint64_t>(&bytes[kForResetMagic.size()]));
+  bytes.remove_prefix(kPrefixBytes);
+  return start;
+}
 
 absl::Status ReadBatches(const log::Log& log, int64_t now_ms, LoadedProducers& loaded) {
   Offset from = loaded.end;
@@ -56,6 +67,14 @@ absl::Status WriteProducerSnapshot(env::FileSystem& fs, const std::string& direc
   return env::ReplaceChecksummedFile(fs, env::JoinPath(directory, kFileName), encoded);
 }
 
+absl::Status WriteSnapshotForReset(env::FileSystem& fs, const std::string& directory, Offset start,
+                                   std::string_view encoded) {
+  std::string bytes(kForResetMagic);
+  base::AppendLittleEndian(bytes, start.value());
+  bytes += encoded;
+  return WriteProducerSnapshot(fs, directory, bytes);
+}
+
 std::string EncodeProducerSnapshot(const ProducerStates& states,
                                    const TransactionStates& transactions, Offset end) {
   std::string producers = states.Encode(end);
@@ -90,14 +109,16 @@ absl::StatusOr<LoadedProducers> LoadProducers(env::FileSystem& fs, const log::Lo
   const auto bytes = env::ReadChecksummedFile(fs, env::JoinPath(log.options().directory, kFileName),
                                               kMaxFileBytes);
   if (bytes.ok()) {
-    auto snapshot = DecodeProducerSnapshot(*bytes);
+    std::string_view encoded = *bytes;
+    const bool is_for_this_log = TakeResetStart(encoded) <= log.start_offset();
+    auto snapshot = DecodeProducerSnapshot(encoded);
     // A snapshot that ends before the log begins lacks batches, and would reject the next ones.
     const bool reaches_log = snapshot.ok() && snapshot->end >= log.start_offset();
-    if (reaches_log && snapshot->end <= log.end_offset()) {
+    if (reaches_log && is_for_this_log && snapshot->end <= log.end_offset()) {
       loaded = *std::move(snapshot);
     } else if (reaches_log && log.start_offset() != Offset()) {
-      // The replica was catching up after a reset, or has lost its tail. The missing batches may
-      // never come, so the snapshot counts only for what precedes the log.
+      // The replica was catching up after a reset, has failed at one, or has lost its tail. The
+      // missing batches may never come, so the snapshot counts only for what precedes the log.
       loaded.states = std::move(snapshot->states);
       loaded.states.KeepProducersBefore(log.start_offset());
     }

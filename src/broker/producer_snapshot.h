@@ -19,6 +19,10 @@ namespace cairn::broker {
 // Durable on return. Blocking.
 absl::Status WriteProducerSnapshot(env::FileSystem& fs, const std::string& directory,
                                    std::string_view encoded);
+// As above, for a leader's state that precedes a reset of the log to `start`. If the old log stays,
+// LoadProducers takes its transactions from that log.
+absl::Status WriteSnapshotForReset(env::FileSystem& fs, const std::string& directory, Offset start,
+                                   std::string_view encoded);
 
 // The states below an offset, and the batches of the log behind it.
 struct LoadedProducers {
@@ -35,9 +39,9 @@ std::string EncodeProducerSnapshot(const ProducerStates& states,
 absl::StatusOr<LoadedProducers> DecodeProducerSnapshot(std::string_view bytes);
 
 // From the snapshot, if it fits the log, otherwise from the log's start. A snapshot that is ahead
-// of the log still supplies the producers that precede it. Damaged ranges are passed over: their
-// producers are then unknown, which accepts any sequence. Blocking. Errors: those of the file
-// system.
+// of the log, or meant for a reset, still supplies the producers that precede it. Damaged ranges
+// are passed over: their producers are then unknown, which accepts any sequence. Blocking. Errors:
+// those of the file system.
 absl::StatusOr<LoadedProducers> LoadProducers(env::FileSystem& fs, const log::Log& log,
                                               int64_t now_ms);
 

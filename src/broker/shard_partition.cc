@@ -88,8 +88,8 @@ std::string ShardPartition::SnapshotState() {
   return EncodeProducerSnapshot(states_, transactions_, std::max(high_watermark(), states_end_));
 }
 
-// Until the disk has reset the log, readers see the old log up to the old high watermark.
-// OnCommitted then reports the new one.
+// The leader's state lacks the transactions before its log. So the old log keeps its own state
+// until the disk has replaced it, which may never happen.
 consensus::Replica::Owner::BeforeReset ShardPartition::OnReset(Offset start,
                                                                const std::string& state) {
   CAIRN_DCHECK_ON(*dependencies_.loop);
@@ -101,15 +101,26 @@ consensus::Replica::Owner::BeforeReset ShardPartition::OnReset(Offset start,
   if (!status.ok()) {
     return [status] { return status; };
   }
-  states_ = std::move(snapshot->states);
-  transactions_ = std::move(snapshot->transactions);
-  publish_at_ = start;
-  states_end_ = snapshot->end;
-  snapshot_end_ = snapshot->end;
-  uncommitted_.clear();
-  return [fs = dependencies_.fs, directory = replica_->log()->options().directory, state] {
-    return WriteProducerSnapshot(*fs, directory, state);
+
+  reset_ = std::make_unique<PendingReset>(start, *std::move(snapshot));
+  return [fs = dependencies_.fs, directory = replica_->log()->options().directory, start, state] {
+    return WriteSnapshotForReset(*fs, directory, start, state);
   };
+}
+
+// The replica reports no entry and no commit while the disk works on a reset.
+void ShardPartition::FinishReset() {
+  if (reset_ == nullptr) return;
+  const auto reset = std::exchange(reset_, nullptr);
+  ++bytes_since_snapshot_;  // The file may have the leader's state.
+  if (replica_->log()->start_offset() < reset->start) return;
+
+  states_ = std::move(reset->producers.states);
+  transactions_ = std::move(reset->producers.transactions);
+  states_end_ = reset->producers.end;
+  snapshot_end_ = reset->start;
+  uncommitted_.clear();
+  PublishTransactions();
 }
 
 void ShardPartition::OnLeader(NodeId leader) {

@@ -236,6 +236,8 @@ class ShardPartition final : public Partition,
   // OK unless the batch has the sequence of one at `stored` that belongs to an earlier transaction.
   absl::Status CheckSameTransaction(const log::Batch& batch, Offset stored) const;
   void PublishTransactions();
+  // Adopts the state of `reset_` if the log was replaced, and drops it otherwise.
+  void FinishReset();
   // Where committed reads end.
   Offset stable_end() const;
   // Call it before aborted(): an uncertain transaction may become an aborted one.
@@ -307,8 +309,12 @@ class ShardPartition final : public Partition,
   ProducerStates states_;
   TransactionStates transactions_;
   AppendChains chains_;
-  // After a reset, readers keep the old log's transactions until the high watermark is here.
-  std::optional<Offset> publish_at_;
+  // The leader's state, while the log is being replaced by one that begins at `start`.
+  struct PendingReset {
+    Offset start;
+    LoadedProducers producers;
+  };
+  std::unique_ptr<PendingReset> reset_;
   base::LazyDeque<log::EntryHeader> uncommitted_;  // in states_, but may be truncated
   Offset states_end_;              // states_ was loaded with the batches before this offset
   Offset snapshot_end_;            // producers.snapshot covers the batches before this offset

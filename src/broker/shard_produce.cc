@@ -327,9 +327,9 @@ void ShardPartition::OnCommitted(Offset high_watermark) {
   CAIRN_DCHECK_ON(*dependencies_.loop);
   CAIRN_DCHECK(high_watermark >= this->high_watermark(), "the high watermark only rises");
   NodeCounters& counters = *dependencies_.counters;
-  bool publishes = publish_at_ && high_watermark >= *publish_at_;
-  if (publishes) publish_at_.reset();
+  FinishReset();
 
+  bool publishes = false;
   while (!uncommitted_.empty() && uncommitted_.front().end_offset() <= high_watermark) {
     const log::EntryHeader& header = uncommitted_.front();
     bytes_since_snapshot_ += log::kEntryHeaderBytes + header.body_bytes;
@@ -361,6 +361,7 @@ void ShardPartition::OnCommitted(Offset high_watermark) {
 
 void ShardPartition::OnAppended(std::span<const log::Entry> batches) {
   CAIRN_DCHECK_ON(*dependencies_.loop);
+  FinishReset();
   for (const log::Entry& entry : batches) {
     if (entry.header.kind != log::EntryKind::kBatch) continue;
     if (entry.header.base_offset >= states_end_) {

@@ -31,7 +31,9 @@ int64_t ReserveSnapshotTurn(std::atomic<int64_t>& next_ns, int64_t earliest_ns) 
 consensus::Replica::LogOperation ShardPartition::SnapshotProducers(Offset end) {
   std::string snapshot = EncodeProducerSnapshot(states_, transactions_, end);
   snapshot_bytes_ = snapshot.size();
-  return [fs = dependencies_.fs, encoded = std::move(snapshot)](log::Log& log) {
+  return [fs = dependencies_.fs, end, encoded = std::move(snapshot)](log::Log& log) {
+    // A reset has come first, and has stored a later state.
+    if (log.start_offset() > end) return absl::OkStatus();
     return WriteProducerSnapshot(*fs, log.options().directory, encoded);
   };
 }

@@ -66,7 +66,6 @@ absl::Status ShardPartition::CheckSameTransaction(const log::Batch& batch, Offse
 
 // The aborted transactions come first: a reader takes them after the end that it reads to.
 void ShardPartition::PublishTransactions() {
-  if (publish_at_) return;
   {
     const base::MutexLock lock(mutex_);
     aborted_ = transactions_.aborted();

@@ -22,7 +22,7 @@ target_link_libraries(cluster_sim PRIVATE cairn::sim)
 cairn_test(sim OPTIMIZED
   SOURCES harness_test.cc metadata_log_test.cc moving_replica_test.cc producers_test.cc sim_test.cc trace_test.cc
           scenarios/balancing/balance_test.cc scenarios/balancing/kafka_balance_test.cc
-          scenarios/disks/damaged_log_test.cc scenarios/disks/duties_test.cc scenarios/disks/failing_disk_test.cc scenarios/disks/freeing_space_test.cc scenarios/disks/full_disk_test.cc
+          scenarios/disks/damaged_log_test.cc scenarios/disks/duties_test.cc scenarios/disks/failed_reset_test.cc scenarios/disks/failing_disk_test.cc scenarios/disks/freeing_space_test.cc scenarios/disks/full_disk_test.cc
           scenarios/disks/lost_disk_test.cc scenarios/disks/lost_journal_test.cc scenarios/disks/reads_on_full_disks_test.cc
           scenarios/disks/rollback_test.cc scenarios/disks/scrubbing_test.cc scenarios/disks/shared_bandwidth_test.cc scenarios/disks/slow_disk_test.cc
           scenarios/membership/commit_test.cc scenarios/membership/controller_members_test.cc scenarios/membership/feature_level_test.cc

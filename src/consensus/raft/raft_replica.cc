@@ -382,6 +382,7 @@ void RaftReplica::CheckInvariants() const {
 // Notes the entries before the disk gets them, because the next proposals and commits need them at
 // once.
 void RaftReplica::NoteStored(StoreEntries& store) {
+  CAIRN_DCHECK(!resetting_, "the core takes no entries while the log is being replaced");
   while (!ends_.empty() && ends_.back().index >= store.first) ends_.pop_back();
   while (!unwritten_.empty() && unwritten_.back().header.index >= store.first) {
     unwritten_.pop_back();

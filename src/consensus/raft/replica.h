@@ -41,8 +41,9 @@ class Replica {
     // as in Partition::Produce. Unless OnTruncated came first, the batches may still be committed.
     virtual void OnAbandoned(const absl::Status& error) = 0;
     // The log is being dropped and will begin at `start`, with the state that SnapshotState
-    // returned on another node. OnCommitted follows when the disk has done it. The returned
-    // function may be empty. It runs first, on the log's writer, and the log stays if it fails.
+    // returned on another node. The returned function may be empty. It runs first, on the log's
+    // writer. The old log may stay after any error, and then continues. OnCommitted and OnAppended
+    // are not called until log() shows the outcome.
     using BeforeReset = std::function<absl::Status()>;
     virtual BeforeReset OnReset(Offset start, const std::string& state) = 0;
     // The state that a replica needs, beside the log's start, when it lacks the beginning of the

@@ -34,7 +34,7 @@ uint64_t ContractSeeds() {
 }
 
 constexpr const char* kMirrorTopic = "mirror";
-constexpr const char* kTableTopic = "table";
+constexpr const char* kCompactedTopic = "table";
 
 // Machines 0 and 1 only forward reads. Machine 2 survives the loss of 3 and 4.
 class ReadContractTest : public QuorumSimTest, public testing::WithParamInterface<uint64_t> {
@@ -69,7 +69,7 @@ class ReadContractTest : public QuorumSimTest, public testing::WithParamInterfac
     create.settings.mirror =
         broker::SharedMirror({.source_address = "a:1", .source_cluster_id = "a"});
     cluster_.OrderAndWait(create);
-    create.name = kTableTopic;
+    create.name = kCompactedTopic;
     create.settings =
         broker::Apply({}, {.segment_ms = 2'000, .cleanup_policy = broker::kCleanupCompact});
     cluster_.OrderAndWait(create);
@@ -161,7 +161,7 @@ class ReadContractTest : public QuorumSimTest, public testing::WithParamInterfac
       table_[key] = base::StrCat("value-", table_end_.value());
       log::BatchBuilder batch;
       batch.Add(key, table_[key], world_.clock.WallMs());
-      Append(kTableTopic, batch.Take(), table_end_);
+      Append(kCompactedTopic, batch.Take(), table_end_);
     }
   }
 
@@ -295,7 +295,7 @@ class ReadContractTest : public QuorumSimTest, public testing::WithParamInterfac
     EXPECT_EQ(mirror->records, mirrored_);
     EXPECT_EQ(mirror->end, mirror_end_);
 
-    const auto table = ReplayFromEarliest(machine, kTableTopic);
+    const auto table = ReplayFromEarliest(machine, kCompactedTopic);
     ASSERT_OK(table);
     EXPECT_EQ(table->last_values, table_);
     was_compacted_ = was_compacted_ || table->records.size() < table_end_.value();
