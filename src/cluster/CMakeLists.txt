@@ -21,7 +21,7 @@ cairn_layer(cluster
        plan/identity/node_argument.cc plan/health/stop_check.cc plan/commands/user_commands.cc plan/validate.cc replicas/recovery.cc replicas/retention.cc replicas/unused_cluster.cc upkeep/clock_watch.cc
        upkeep/disk_watch.cc upkeep/projected_metadata.cc upkeep/led_groups.cc upkeep/shortages.cc upkeep/supervisor.cc upkeep/supervisor_contacts.cc upkeep/supervisor_groups.cc
        archive/archive_service_check.cc archive/archive_service_status.cc
-       node/node_stop.cc rollback/history_check.cc rollback/readmission.cc rollback/rollback_watch.cc
+       node/node_stop.cc rollback/history_check.cc rollback/readmission.cc rollback/rollback_watch.cc rollback/unused_partitions.cc
        replicas/scrubber.cc replicas/verifier.cc upkeep/shrink_checks.cc
   DEPENDS cairn::archive cairn::broker cairn::consensus cairn::gossip cairn::kafka cairn::security cairn::base cairn::json)
 cairn_test(cluster OPTIMIZED

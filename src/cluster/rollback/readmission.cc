@@ -60,6 +60,7 @@ bool Readmission::is_starting() const { return opens_replicas_ || core_.rollback
 void Readmission::Poll() {
   CAIRN_DCHECK_ON(core_.loop());
   histories_.Poll();
+  unused_.Poll();
   if (opens_replicas_) opens_replicas_ = core_.arranger->IsOpening();
   if (is_busy_ || core_.ended) return;
   if (core_.controller->replica().went_back()) return AskController();

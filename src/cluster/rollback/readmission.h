@@ -17,6 +17,7 @@
 #include "cluster/node/node_core.h"
 #include "cluster/peers/peer_payloads.h"
 #include "cluster/rollback/history_check.h"
+#include "cluster/rollback/unused_partitions.h"
 #include "telemetry/duties.h"
 
 namespace cairn::cluster {
@@ -43,6 +44,7 @@ class Readmission {
 
   NodeCore& core_;
   HistoryCheck histories_{core_};
+  UnusedPartitions unused_{core_};
   bool is_busy_ = false;  // a step waits for the disk or the controller
   bool opens_replicas_ = false;
   telemetry::DutyItem duty_{core_.duties, telemetry::Duty::kNodeState,

@@ -177,6 +177,31 @@ TEST_F(RollbackTest, APartitionThatTheSnapshotDoesNotKnowIsNotFoundedAgain) {
   EXPECT_THAT(WhatIsSaidBy(1), HasSubstr("partition t/0"));
 }
 
+TEST_F(RollbackTest, APartitionWithTwoReplicasThatIsCreatedDuringTheRestoreElectsALeader) {
+  const Disk snapshot = At(1).CopyDisk();
+  cluster_.OrderAndWait(cluster::ChangeSettings{.grace_ms = 700'000});
+  Pass(4);
+  Restore(1, snapshot);
+  ASSERT_OK(Run(cluster::CreateTopic{
+      .name = "t", .replication_factor = 2, .partitions = {{ids_[0], ids_[1]}}}));
+  Pass(2);
+  group_ = topic()->group(0);
+
+  At(1).Boot();
+  ASSERT_NO_FATAL_FAILURE(Write("first"));
+  ExpectHealedWith({"first"});
+}
+
+TEST_F(RollbackTest, APartitionWithTwoReplicasThatWasUsedAfterTheSnapshotStaysOffline) {
+  const Disk snapshot = At(1).CopyDisk();
+  ASSERT_NO_FATAL_FAILURE(CreateOn({1, 0}));
+  ASSERT_NO_FATAL_FAILURE(Write("first"));
+  Restore(1, snapshot);
+  At(1).Boot();
+  EXPECT_FALSE(Within(30, [&] { return On(1) != nullptr && !On(1)->replica->went_back(); }));
+  EXPECT_EQ(ValuesOn(0), Values{"first"});
+}
+
 TEST_F(RollbackTest, TheOnlyReplicaContinuesWithAGapOnRequest) {
   ASSERT_NO_FATAL_FAILURE(CreateOn({1}));
   ASSERT_NO_FATAL_FAILURE(Write("first"));
