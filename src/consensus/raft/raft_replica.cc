@@ -440,6 +440,7 @@ void RaftReplica::WriteStable(const Action& held) {
     }
   }
   stable_write_ = true;
+  stable_write_began_ms_ = NowMs();
   dependencies_.stable->Write(
       std::move(changes), *dependencies_.loop,
       [self = shared_from_this(), epoch = epoch_](const absl::Status& status) {

@@ -87,7 +87,9 @@ std::vector<NodeId> RaftReplica::BetterSuccessors(int64_t late_ms) const {
 // leads is true whatever this node stores. Nothing is sent or voted before the term is durable.
 void RaftReplica::FollowBeforeTermIsStored() {
   if (!stable_write_ || core_->state() != RaftState::kFollower) return;
-  if (!dependencies_.counters->slow_disk.IsSet(NowMs())) return;
+  const int64_t now_ms = NowMs();
+  const bool is_stalled = now_ms - stable_write_began_ms_ >= DiskComparison::kStallMs;
+  if (!is_stalled && !dependencies_.counters->slow_disk.IsSet(now_ms)) return;
 
   const StateChanged following{
       .state = RaftState::kFollower, .term = core_->term(), .leader = core_->leader()};

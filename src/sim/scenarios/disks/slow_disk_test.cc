@@ -245,5 +245,24 @@ TEST_F(SlowDiskTest, TheControllerHandsOverToo) {
   EXPECT_NE(successor, NodeId());
 }
 
+// Nothing is written, so the node has not found its disk slow when it must store the next term.
+using IdleHungDiskTest = TopicsTest;
+
+TEST_F(IdleHungDiskTest, AReplacedControllerStopsAnsweringForTheCluster) {
+  world_.fabric.RunFor(15 * kSecond);
+  size_t at = 0;
+  while (!cluster_.machine(at).node().controller_replica()->is_leader()) ++at;
+  const auto replaced = cluster_.machine(at).node().controller_replica();
+  const NodeId successor = cluster_.machine((at + 1) % 3).node().id();
+  cluster_.machine(at).SetHangs(true);
+  cluster_.machine(at).node().host().executors(cluster::kControllerGroup).loop->Post([&] {
+    EXPECT_TRUE(replaced->Transfer(successor).ok());
+  });
+  world_.fabric.RunFor(kSecond);
+
+  EXPECT_FALSE(replaced->is_leader());
+  EXPECT_EQ(replaced->leader(), successor);
+}
+
 }  // namespace
 }  // namespace cairn::sim
