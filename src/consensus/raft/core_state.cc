@@ -56,6 +56,26 @@ absl::StatusOr<std::vector<log::TermStart>> LoadTerms(const log::Log& log,
   return EstimateTerms(log);
 }
 
+// The node has deleted the replica that wrote this log, and its next one began beyond that log.
+bool IsOfEarlierReplica(const log::Log& log, const StableStore::GroupState& stored) {
+  return log.end_index() > Index(1) && !stored.configurations.empty() &&
+         stored.configurations.begin()->first >= log.end_index();
+}
+
+// A log needs a configuration to be opened, although it takes no part until it is rebuilt.
+absl::Status MarkEarlierReplica(const log::Log& log, const StableStore::GroupState& stored,
+                                StableStore& store, GroupId group) {
+  const log::LogStart first = log.first();
+  const bool is_whole = first.index == Index(1);
+  const Index index = is_whole ? first.index : first.index - 1;
+  CAIRN_ASSIGN_OR_RETURN(const Term term, is_whole ? log.TermAt(index) : first.term);
+
+  StableStore::Changes changes(group);
+  changes.SetConfiguration(index, term, stored.configurations.rbegin()->second.configuration);
+  changes.SetRollback(StableStore::Rollback::kFound);
+  return store.WriteNow(std::move(changes));
+}
+
 }  // namespace
 
 absl::StatusOr<CoreState> LoadCoreState(const log::Log& log, const StableStore& store,
@@ -123,6 +143,8 @@ absl::Status CheckLogReachesCommit(const log::Log& log, StableStore& store, Grou
   if (stored.committed < log.end_index() || stored.rollback != StableStore::Rollback::kNone) {
     return absl::OkStatus();
   }
+
+  if (IsOfEarlierReplica(log, stored)) return MarkEarlierReplica(log, stored, store, group);
 
   // A lost journal or file explains it, and has its own rules for a sole voter.
   const bool is_explained =

@@ -329,6 +329,30 @@ TEST_F(RollbackTest, AnOldDirectoryOfACompactedTopicIsRebuilt) {
   EXPECT_NE(stored.value().departure.index, Index()) << "the old log was kept";
 }
 
+TEST_F(RollbackTest, AnOldDirectoryOfAReplicaThatLeftAndReturnedIsRebuilt) {
+  ASSERT_NO_FATAL_FAILURE(CreateOn({0, 1, 2}));
+  ASSERT_NO_FATAL_FAILURE(Write("first"));
+  const std::array snapshots = {At(0).CopyDisk(), At(1).CopyDisk(), At(2).CopyDisk()};
+  ASSERT_NO_FATAL_FAILURE(SetFactor(2));
+  size_t moved = 0;
+  while (std::ranges::contains(topic()->partitions[0].replicas, ids_[moved])) ++moved;
+  ASSERT_TRUE(Within(30, [&] { return On(moved) == nullptr; }));
+  ASSERT_NO_FATAL_FAILURE(Write("second"));
+  cluster_.OrderAndWait(
+      cluster::DeleteRecords{.places = {{topic()->number, PartitionId(0), Offset(2)}}});
+  Pass(15);
+  ASSERT_NO_FATAL_FAILURE(SetFactor(3));
+  ASSERT_NO_FATAL_FAILURE(Write("third"));
+  ASSERT_GT(On(moved)->log()->first_index(), Index(3)) << "it has not begun with a snapshot";
+  At(moved).Crash(false);
+  At(moved).Boot();  // empties the journal
+  Pass(5);
+
+  ASSERT_NO_FATAL_FAILURE(RestoreDirectory(moved, snapshots.at(moved)));
+  At(moved).Boot();
+  ExpectHealedWith({"third"});
+}
+
 TEST_F(RollbackTest, AnOldDirectoryDoesNotVoteUntilItHasCaughtUp) {
   ASSERT_NO_FATAL_FAILURE(CreateOn({0, 1, 2}));
   ASSERT_NO_FATAL_FAILURE(Write("first"));
