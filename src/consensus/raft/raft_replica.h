@@ -406,7 +406,7 @@ class RaftReplica final : public Replica,
   std::optional<Urgency> answer_urgency_ = Urgency::kNow;
   bool stable_write_ = false;  // the first of them waits for the stable store
   int64_t stable_write_began_ms_ = 0;
-  uint64_t epoch_ = 0;         // counts the cores; results for an earlier core are ignored
+  uint64_t epoch_ = 0;  // counts the cores; results for an earlier core are ignored
   env::Executor::TimerId timer_ = 0;
   int64_t timer_ms_ = INT64_MAX;  // when it fires
   Quiescence quiescence_;

@@ -62,7 +62,7 @@ TEST_F(KafkaFetchTest, OnlyAConfirmedLeaderReportsAnOffsetBeyondItsLog) {
   EXPECT_EQ(FetchError(leader.address(), 1'000), kafka::ErrorCode::kNotLeader);
 }
 
-// The replica steps down only when it has stored the new term, which its hung disk prevents.
+// The hung disk keeps the old leader from storing the new term and the later records.
 TEST_F(KafkaFetchTest, AGatewayThatKnowsOfANewLeaderDoesNotReadItsReplacedReplica) {
   Machine& old_leader = *FindLeader();
   const auto replaced = old_leader.node().host().Find(group_);
@@ -80,7 +80,7 @@ TEST_F(KafkaFetchTest, AGatewayThatKnowsOfANewLeaderDoesNotReadItsReplacedReplic
     current->Produce(builder.Take(), std::nullopt, [&](const auto& done) { stored += done.ok(); });
   }
   ASSERT_TRUE(RunUntil([&] { return stored == 2; }));
-  ASSERT_TRUE(replaced->replica->serves_reads());
+  ASSERT_LT(replaced->partition->high_watermark() + 1, current->high_watermark());
 
   const auto last = static_cast<int64_t>(current->high_watermark().value()) - 1;
   EXPECT_EQ(FetchError(base::StrCat(old_leader.host(), ":", kGatewayPort), last,
