@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(cairn VERSION 0.8.0 LANGUAGES CXX)
+project(cairn VERSION 0.9.0 LANGUAGES CXX)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 include(CairnOptions)

@@ -143,7 +143,8 @@ absl::Status DataDirectory::ParseIdentity(std::string_view content) {
       journal_files_ = identity["journal_files"].get<uint32_t>();
       continue;
     }
-    if (name != kTransactionsRequirement && name != kLevel8Requirement) {
+    if (name != kTransactionsRequirement && name != kLevel8Requirement &&
+        name != kLevel9Requirement) {
       return absl::UnimplementedError(
           base::StrCat(path_, " requires the feature ", base::DumpJson(feature),
                        ". Use the version of cairn that wrote it, or a newer one"));
@@ -225,7 +226,9 @@ absl::Status DataDirectory::Await(const base::Uuid& cluster_id) {
 }
 
 absl::Status DataDirectory::Leave(const base::Uuid& awaited, const base::Uuid& node_uuid) {
-  required_.erase(std::string(kLevel8Requirement));  // the other cluster may be older
+  // The other cluster may be older.
+  required_.erase(std::string(kLevel8Requirement));
+  required_.erase(std::string(kLevel9Requirement));
   return ChangeIdentity({.node_uuid = node_uuid, .awaited = awaited});
 }
 

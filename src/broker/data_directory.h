@@ -28,6 +28,7 @@ inline constexpr int kDataFormatVersion = 2;
 inline constexpr int kDataFormatWithFeatures = 3;
 inline constexpr std::string_view kTransactionsRequirement = "transactions";
 inline constexpr std::string_view kLevel8Requirement = "level-8";
+inline constexpr std::string_view kLevel9Requirement = "level-9";
 
 class DataDirectory {
  public:

@@ -9,8 +9,7 @@ build_release() {
   if [[ ! -x $tree/build/release/bin/cairn ]]; then
     mkdir -p "$tree"
     git archive "$commit" | tar -x -C "$tree"
-    # Releases before 0.8 are written for Debian's own compiler.
-    CXX=/usr/bin/g++ "$tree/scripts/build" release cairn >&2 || return
+    "$tree/scripts/build" release cairn >&2 || return
   fi
   realpath "$tree/build/release/bin/cairn"
 }

@@ -144,7 +144,7 @@ def check_rollback(old, new, node):
 
 
 def check_late_rollback(old, node, snapshot):
-    wait_until(lambda: "level-8" in (node.data / "cairn.json").read_text(), "the upgrade is final", 300)
+    wait_until(lambda: "level-9" in (node.data / "cairn.json").read_text(), "the upgrade is final", 300)
     node.stop(signal.SIGTERM)
     node.program = old
     if node.try_start() or "Use the version of cairn that wrote it" not in node.output():

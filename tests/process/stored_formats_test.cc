@@ -50,7 +50,7 @@ class StoredFormatsTest : public ::testing::Test {
   template <typename Check>
   void ForEachSample(Check check) {
     for (const std::string release : {"format-2", "89a18b0", "0f2ad7f", "e129f99", "ef6cc6e",
-                                      "31074d2", "efeb188", "3b1582a"}) {
+                                      "31074d2", "efeb188", "cf3efe8"}) {
       SCOPED_TRACE(release);
       for (const auto& old : std::filesystem::directory_iterator(data_.path())) {
         std::filesystem::remove_all(old);

@@ -115,7 +115,8 @@ absl::Status Node::Start() {
   CAIRN_ASSIGN_OR_RETURN(core_.directory, broker::DataDirectory::Open(
                                               *core_.dependencies.fs, *core_.dependencies.random,
                                               core_.options.broker.data_dir));
-  core_.requires_level = core_.directory->Requires(broker::kLevel8Requirement);
+  core_.requires_level_8 = core_.directory->Requires(broker::kLevel8Requirement);
+  core_.requires_level_9 = core_.directory->Requires(broker::kLevel9Requirement);
   if (core_.directory->is_new()) {
     core_.Event(EventLevel::kInfo, "beginning with an empty data directory",
                 {{"path", core_.directory->path()},
@@ -468,9 +469,10 @@ void Node::RequireFeaturesOf(const Metadata& metadata) {
   if (UsesTransactions(metadata)) Require(broker::kTransactionsRequirement, requires_transactions_);
 
   // An earlier release cannot apply the metadata any more, but could become the controller.
-  static_assert(kNewestFeatureLevel == 8, "a new level needs its own requirement");
-  if (std::max(metadata.feature_level, metadata.used_features.level) >= kNewestFeatureLevel)
-    Require(broker::kLevel8Requirement, core_.requires_level);
+  static_assert(kNewestFeatureLevel == 9, "a new level needs its own requirement");
+  const int32_t level = std::max(metadata.feature_level, metadata.used_features.level);
+  if (level >= 8) Require(broker::kLevel8Requirement, core_.requires_level_8);
+  if (level >= 9) Require(broker::kLevel9Requirement, core_.requires_level_9);
 }
 
 void Node::Require(std::string_view requirement, std::atomic<bool>& is_required) {

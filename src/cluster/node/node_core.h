@@ -160,8 +160,9 @@ class NodeCore final : public GossipOwner, public consensus::PeerLink {
   std::atomic<bool> member{false};    // the replica of the controller's Raft group runs
   std::atomic<bool> ended{false};     // by End
   std::atomic<bool> restarts{false};  // it has ended with kWentBack
-  // The data directory requires the newest feature level, or is about to.
-  std::atomic<bool> requires_level{false};
+  // The data directory requires that feature level, or is about to.
+  std::atomic<bool> requires_level_8{false};
+  std::atomic<bool> requires_level_9{false};
   env::Scope scope;  // on the controller's loop; stopped with the node
 
   consensus::CopyBudget copies{options.copies};  // of all partitions

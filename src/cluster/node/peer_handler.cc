@@ -51,7 +51,8 @@ absl::Status PeerHandler::ValidatePeer(const consensus::PeerIdentity& peer,
 
 // A node that returns with an earlier release and an old copy of its disk must get no vote.
 uint16_t PeerHandler::LowestPeerVersion() {
-  return core_.requires_level ? consensus::kPeerVersionWithLevel8 : consensus::kPeerVersionMin;
+  if (core_.requires_level_9) return consensus::kPeerVersionWithLevel9;
+  return core_.requires_level_8 ? consensus::kPeerVersionWithLevel8 : consensus::kPeerVersionMin;
 }
 
 consensus::DiskMark PeerHandler::MarkOf(NodeId peer) { return core_.rollback->MarkOf(peer); }

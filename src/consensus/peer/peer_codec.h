@@ -21,9 +21,10 @@ namespace cairn::consensus {
 
 // The versions of the protocol that this program speaks; see docs/formats/peer.md.
 inline constexpr uint16_t kPeerVersionMin = 2;
-inline constexpr uint16_t kPeerVersionMax = 7;
+inline constexpr uint16_t kPeerVersionMax = 8;
 inline constexpr uint16_t kPeerVersionWithLanes = 4;
 inline constexpr uint16_t kPeerVersionWithLevel8 = 7;
+inline constexpr uint16_t kPeerVersionWithLevel9 = 8;
 // The lowest version that has this message.
 uint16_t PeerVersionOf(const Message& message);
 // The form of `message` for a peer whose version is lower than that; nullopt: there is none.

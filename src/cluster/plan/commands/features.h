@@ -27,7 +27,7 @@ struct Feature {
   int32_t level;
   std::string_view name;  // completes "which does not support ..."
 };
-inline constexpr int32_t kNewestFeatureLevel = 8;
+inline constexpr int32_t kNewestFeatureLevel = 9;
 // The controller waits this long before it commits a level: nodes may still be joining.
 inline constexpr int64_t kFeatureLevelDelayMs = 60'000;
 
@@ -93,6 +93,7 @@ inline constexpr Feature kOffsetsArrival{8, "asking whether a transaction's offs
 inline constexpr Feature kClientLists{8, "listing clients"};
 inline constexpr Feature kLeaderRacks{8, "preferred racks for leaders"};
 inline constexpr Feature kArchivedEnds{8, "recording how far the archive reaches"};
+inline constexpr Feature kTimeFailures{9, "jobs that fail by their delivery time"};
 }  // namespace feature
 
 // The feature with the higher level; `a` if the levels are equal.
