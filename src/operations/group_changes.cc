@@ -36,8 +36,8 @@ class GroupConfiguring : public std::enable_shared_from_this<GroupConfiguring> {
   void Start() {
     if (absl::Status valid = Validate(); !valid.ok()) return done_(std::move(valid));
     const bool has_groups = view_->metadata.FindTopic(broker::kGroupsTopic.name) != nullptr;
-    if (!has_groups || (!Sets(kQueueTopics) && !(DirectsLetters() && context_.guard.Identity())))
-      return Authorize({});
+    const bool needs_topics = MovesLetters() || (DirectsLetters() && context_.guard.Identity());
+    if (!has_groups || (!Sets(kQueueTopics) && !needs_topics)) return Authorize({});
     CallWithRetries(
         coordinators_, groups::DescribeCall{group_},
         [self = shared_from_this(), this](const absl::StatusOr<groups::DescribeAnswer>& answer) {
@@ -57,6 +57,7 @@ class GroupConfiguring : public std::enable_shared_from_this<GroupConfiguring> {
   bool Changes(const cluster::GroupSetting& setting) const {
     return TextOf(before_, setting) != TextOf(after_, setting);
   }
+  bool MovesLetters() const { return Sets(kDeadLetterTopic) && Changes(kDeadLetterTopic); }
   bool DirectsLetters() const { return Sets(kDeadLetterTopic) || Sets(kDeadLetterCopies); }
 
   // A declared queue copies its failed jobs by default. That is stored as a setting, so that it is
@@ -134,7 +135,17 @@ class GroupConfiguring : public std::enable_shared_from_this<GroupConfiguring> {
     return absl::OkStatus();
   }
 
+  // cluster::Change knows the topics of a declared queue.
+  bool ReadsNewLetterTopic(const groups::QueueReport& queue) const {
+    return MovesLetters() && TextOf(after_, kQueueTopics).empty() &&
+           std::ranges::contains(queue.partitions, TextOf(after_, kDeadLetterTopic),
+                                 &groups::QueuePartition::topic);
+  }
+
   void Authorize(const groups::QueueReport& queue) {
+    if (ReadsNewLetterTopic(queue)) {
+      return done_(absl::InvalidArgumentError("a queue cannot read its own dead-letter topic"));
+    }
     if (absl::Status may = DirectsLetters() ? AuthorizeLetters(queue) : absl::OkStatus(); !may.ok())
       return done_(std::move(may));
     if (!Sets(kQueueTopics) || context_.commit.dry_run) return Commit();

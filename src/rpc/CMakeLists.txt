@@ -8,7 +8,7 @@ cairn_layer(rpc
           admin/describe_archive.cc admin/last_records.cc admin/log_ranges.cc admin/partition_places.cc admin/restore_topic.cc
           connect/connect_calls.cc connect/connect_wire.cc connect/null_values.cc
           groups/describe_group.cc groups/group_codec.cc groups/groups_service.cc groups/join_stream.cc groups/reset_offsets.cc
-          queues/queue_codec.cc queues/queues_service.cc queues/queue_control.cc queues/redrive.cc
+          queues/queue_codec.cc queues/queues_service.cc queues/queue_control.cc queues/queue_creation.cc queues/redrive.cc
           standard/health_service.cc standard/reflection_service.cc
           transactions/transactions_service.cc
   DEPENDS cairn::operations cairn::http2 cairn::cluster cairn::groups cairn::transactions cairn::broker cairn::security cairn::api cairn::standard_services cairn::json)

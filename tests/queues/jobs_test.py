@@ -66,7 +66,7 @@ class JobsTest(unittest.TestCase):
     def test_a_delayed_job_comes_after_its_time_and_blocks_no_other(self):
         queue = self.queue("delayed")
         producer, due_ms = queue.producer(), int(time.time() * 1000) + 700
-        for value, at in (("later", due_ms + 3_600_000), ("soon", due_ms), ("now", "no number")):
+        for value, at in (("later", due_ms + 3_600_000), ("soon", due_ms), ("now", 0)):
             producer.produce(queue.name, value, headers={"cairn-deliver-at": str(at)})
         producer.flush(LIMIT_S)
         self.assertEqual(

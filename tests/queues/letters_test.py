@@ -64,10 +64,10 @@ class CopyTest(LetterCase):
         queue.send("secret")
         self.fail_jobs(queue, 1)
         self.assertEqual(self.node.run("consume", "private-dead"), "\n")
-        self.assertIn("no copy", self.redrive(queue)["skipped_jobs"][0]["cause"])
+        self.node.fails("queue", "redrive", queue.name, saying="no copy")
         self.assertNotIn("warning", queue.describe())
 
-    def test_a_queue_without_copies_is_reported_and_stays_so(self):
+    def test_failed_jobs_wait_while_it_is_open_whether_letters_hold_them(self):
         teams = Teams(self.lab, "teams")
         teams.shop.run("topic", "create", "shop-jobs")
         teams.manage("acl", "allow", "bulk", "all", "--groups", "shop-*")
@@ -79,10 +79,16 @@ class CopyTest(LetterCase):
             "queue", "set", "shop-jobs", "--lock", "1m", "--config", "errors.deadletterqueue.topic.name=bulk-letters"
         )
         exported = teams.admin.run("export", "--only", "groups")
-        self.assertIn("without their jobs", teams.admin.attempt("apply", "-", "--delete", stdin=exported).stderr)
-        described = teams.admin.json("queue", "describe", "shop-jobs")
-        self.assertIn("without their jobs", described["warning"])
+        self.assertIn(COPIES, teams.admin.attempt("apply", "-", "--delete", stdin=exported).stderr)
+        queue = Queue(teams.shop, "shop-jobs")
+        queue.send("job")
+        teams.shop.run("consume", queue.name, "--queue", queue.name, "--exec", "exit 65")
+        described = teams.admin.json("queue", "describe", queue.name)
+        self.assertIn(f"set {COPIES} to true", described["dead_letter_error"])
         self.assertNotIn(COPIES, described["settings"])
+
+        teams.admin.run("queue", "set", queue.name, "--config", f"{COPIES}=true")
+        teams.admin.run_until_ok("consume", "bulk-letters", saying="job")
 
     def test_a_large_job_of_a_kafka_producer_comes_back(self):
         declared, (applied, _) = self.declare("scans"), self.apply("pages")

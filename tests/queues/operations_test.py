@@ -150,14 +150,16 @@ class OperatorTest(QueueTest):
         producer.commit_transaction(LIMIT_S)
         self.assertEqual(value_of(queue.take(1)[0]), "2")
 
-    def test_delivery_times_have_several_forms_and_unreadable_ones_are_reported(self):
+    def test_delivery_times_have_several_forms_and_unreadable_ones_fail(self):
         queue, due = self.declare("formats"), time.time() + 3600
-        for form in (due * 1000 + 0.25, time.strftime("%FT%TZ", time.gmtime(due)), "tomorrow", "1h"):
+        readable = (due * 1000 + 0.25, int(due), due, time.strftime("%FT%TZ", time.gmtime(due)))
+        unreadable = ("tomorrow", "1h", "3600", time.strftime("%FT%T", time.gmtime(due)))
+        for form in (*readable, *unreadable):
             self.node.run("produce", queue.name, "-H", f"cairn-deliver-at={form}", stdin=f"{form}\n")
-        self.assertEqual((self.drain(queue), queue.total("delayed")), (["tomorrow", "1h"], 2))
-        self.node.run_until_ok(
-            "queue", "describe", queue.name, saying="2 jobs with an unreadable cairn-deliver-at .* formats/0 offset 3"
-        )
+        self.assertEqual((self.drain(queue), queue.total("delayed")), ([], 4))
+        self.await_total(queue, "dead_lettered", 4)
+        failed = self.redrive(queue, "--dry-run", "--reason", "cairn-deliver-at is unreadable")["jobs"]
+        self.assertEqual([job["offset"] for job in failed], [4, 5, 6, 7])
 
     def test_the_metrics_of_an_idle_queue_consume_no_record(self):
         cluster = Cairn(self.lab, "idle", 3)
@@ -453,7 +455,7 @@ class WorkerTest(QueueTest):
             self.node.attempt("consume", declared.name, "--queue", name).stderr
             for name in ("mistyped", "mistyped", declared.name)
         ]
-        self.assertRegex(said[0], "created the queue mistyped, which discards failed jobs")
+        self.assertRegex(said[0], "created the queue mistyped; failed jobs go to mistyped-dead-letters")
         self.assertEqual(said[1:], ["", ""])
 
     def test_a_worker_that_starts_before_its_node_finds_the_others(self):

@@ -152,12 +152,12 @@ QueueJson ReportSkippedJobs(const RedriveResult& result) {
   QueueJson json = QueueJson::array();
   for (const SkippedJob& skipped : result.skipped_jobs) {
     const PartitionOffset& at = skipped.job.position;
-    std::cerr << "warning: skipped " << Printable(at.topic) << '/' << at.partition << " offset "
-              << at.offset << ": " << OneLine(skipped.cause) << '\n';
+    std::cerr << "skipped " << Printable(at.topic) << '/' << at.partition << " offset " << at.offset
+              << ": " << OneLine(skipped.cause) << '\n';
     json.emplace_back(JsonOfFailedJob(skipped.job))["cause"] = skipped.cause;
   }
   if (result.skipped > result.skipped_jobs.size()) {
-    std::cerr << "warning: skipped " << JobCountText(result.skipped)
+    std::cerr << "skipped " << JobCountText(result.skipped)
               << " in all. A job needs a copy in its letter, "
               << "and a topic of this queue that accepts it and is not compacted\n";
   }
@@ -183,9 +183,10 @@ absl::Status RedriveQueue(GroupAdmin& admin, const QueueFlags& flags) {
   CAIRN_RETURN_IF_ERROR(result.status());
 
   CommandResult outcome;
-  const std::string shortfall = base::StrCat("cannot return ", JobCountText(result->rejected),
-                                             "; a later redrive tries the same letters again");
-  if (result->rejected > 0 && !redrive.dry_run) outcome.AddMissing(shortfall);
+  const std::string shortfall =
+      base::StrCat("cannot return ", JobCountText(result->skipped),
+                   "; a later redrive tries the same letters again, unless --since excludes them");
+  if (result->skipped > 0 && !redrive.dry_run) outcome.AddMissing(shortfall);
 
   QueueJson json = {{"group", flags.group},
                     {"dry_run", redrive.dry_run},

@@ -36,6 +36,12 @@ bool IsOutage(const absl::Status& status) {
   return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
 }
 
+std::string FateOfFailedJobs(const QueueStatus& queue) {
+  if (queue.discards_failed) return "are discarded, as its settings say";
+  if (!queue.dead_letter_topic.empty()) return "go to " + queue.dead_letter_topic;
+  return "wait until `cairn queue create` gives it a dead-letter topic";
+}
+
 class QueueCommand {
  public:
   QueueCommand(const ConsumeFlags& flags, const std::shared_ptr<Client>& client)
@@ -132,9 +138,8 @@ class QueueCommand {
     const QueueStatus queue = consumer_.status();
     if (queue.created && !has_reported_creation_) {
       has_reported_creation_ = true;
-      Tell(base::StrCat("note: created the queue ", Printable(flags_.queue),
-                        queue.discards_failed ? ", which discards failed jobs" : "",
-                        "; `cairn queue create` declares it"));
+      Tell(base::StrCat("note: created the queue ", Printable(flags_.queue), "; failed jobs ",
+                        FateOfFailedJobs(queue)));
     }
 
     const bool is_paused = queue.paused;
@@ -208,7 +213,7 @@ class QueueCommand {
     if (queue.delivery_limit == 0 || (!rejects && job.delivery_count() < queue.delivery_limit))
       return verdict;
     const std::string cause = rejects ? verdict : "reached the delivery limit";
-    if (queue.discards_failed) return cause + ", discarded: the queue has no dead-letter topic";
+    if (queue.discards_failed) return cause + ", discarded";
     return cause + (queue.dead_letter_topic.empty() ? ", kept as failed"
                                                     : ", goes to " + queue.dead_letter_topic);
   }

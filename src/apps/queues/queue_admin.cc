@@ -12,10 +12,10 @@
 #include "apps/flags/number_flag.h"
 #include "apps/output/interactive.h"
 #include "apps/report.h"
+#include "base/items.h"
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
-#include "broker/stored_kafka_configs.h"
 #include "cluster/plan/settings/share_settings.h"
 
 namespace cairn::apps {
@@ -30,6 +30,7 @@ absl::StatusOr<GroupChanges> ReadGroupChanges(const GroupSetFlags& flags) {
   set(cluster::kRetryDelay, flags.retry_delay_ms);
   set(cluster::kDeadLetterTopic, flags.dead_letters);
   if (flags.dead_letters) changes[std::string(cluster::kDeadLetterCopies.name)] = "true";
+  if (flags.dead_letters == "") changes[std::string(cluster::kQueueDiscards.name)] = "false";
   if (!flags.topics.empty())
     changes[std::string(cluster::kQueueTopics.name)] = absl::StrJoin(flags.topics, ",");
   if (flags.discards_failed) {
@@ -59,20 +60,27 @@ absl::StatusOr<GroupChanges> ReadGroupChanges(const GroupSetFlags& flags) {
 
 namespace {
 
-void WarnAboutDeadLetterTopic(const std::shared_ptr<Client>& client, const std::string& name) {
-  auto topic = Admin(client).DescribeTopic(name);
-  if (!topic.ok()) {
+// The cluster accepts a declaration before its topics, as a restore or a mirror of some needs.
+absl::Status CheckQueueTopics(Admin& admin, const GroupChanges& changes) {
+  const auto declared = changes.find(std::string(cluster::kQueueTopics.name));
+  if (declared == changes.end() || !declared->second) return absl::OkStatus();
+  for (const std::string_view topic : base::ItemsOf(*declared->second, ", ")) {
+    CAIRN_RETURN_IF_ERROR(admin.DescribeTopic(std::string(topic)).status());
+  }
+  return absl::OkStatus();
+}
+
+void WarnOfMissingDeadLetterTopic(Admin& admin, const std::string& name) {
+  if (const absl::Status found = admin.DescribeTopic(name).status(); !found.ok()) {
     std::cerr << "warning: failed jobs wait until the dead-letter topic can be used: "
-              << OneLine(base::StdView(topic.status().message())) << '\n';
-  } else if (!broker::IsTrue(
-                 topic->settings.kafka_configs[std::string(cluster::kAcceptsDeadLetters)])) {
-    std::cerr << "warning: failed jobs wait until you run `cairn topic alter " << name
-              << " --config " << cluster::kAcceptsDeadLetters << "=true`\n";
+              << OneLine(base::StdView(found.message())) << '\n';
   }
 }
 
 absl::Status SetGroup(const std::shared_ptr<Client>& client, const GroupSetFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const GroupChanges changes, ReadGroupChanges(flags));
+  Admin admin(client);
+  CAIRN_RETURN_IF_ERROR(CheckQueueTopics(admin, changes));
   CAIRN_RETURN_IF_ERROR(GroupAdmin(client).Configure(flags.group, changes));
   const bool prints_json = flags.client.output == OutputFormat::kJson;
   nlohmann::ordered_json json = {{"group", flags.group}};
@@ -82,7 +90,7 @@ absl::Status SetGroup(const std::shared_ptr<Client>& client, const GroupSetFlags
   }
   if (prints_json) std::cout << base::DumpJson(json) << '\n';
   const std::string topic = flags.dead_letters.value_or("");
-  if (!topic.empty()) WarnAboutDeadLetterTopic(client, topic);
+  if (!topic.empty()) WarnOfMissingDeadLetterTopic(admin, topic);
   return absl::OkStatus();
 }
 
@@ -117,8 +125,7 @@ void AddSettingFlags(CLI::App& command, GroupSetFlags& flags) {
   command
       .add_option_function<std::string>(
           "--dead-letters", [&flags](const std::string& topic) { flags.dead_letters = topic; },
-          "Copy failed jobs to this topic; with '', a declared queue keeps them, and another "
-          "discards them")
+          "Copy failed jobs to this topic; with '', they wait in the queue")
       ->type_name("TOPIC");
   command.add_option("--config", flags.configs, "Set a setting by its Kafka name; can be repeated")
       ->type_name("NAME=VALUE")

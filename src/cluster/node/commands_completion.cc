@@ -8,6 +8,7 @@
 #include "cluster/plan/balance/disk_space.h"
 #include "cluster/plan/health/stop_check.h"
 #include "cluster/plan/placement.h"
+#include "cluster/plan/settings/dead_letter_rules.h"
 #include "cluster/upkeep/supervisor.h"
 #include "consensus/raft/raft_replica.h"
 #include "env/random_uuid.h"
@@ -73,6 +74,8 @@ absl::Status CheckSilent(const Metadata& metadata, const Observed& observed,
 }  // namespace
 
 absl::Status Commands::Complete(const Metadata& metadata, Command& command) const {
+  CAIRN_RETURN_IF_ERROR(CheckDeadLetterTopics(metadata, command));
+
   const int64_t now = core_.dependencies.clock->WallMs();
   // Only the controller has the reports of the leaders. A dry run elsewhere cannot check them.
   const bool is_controller = core_.controller->replica().is_leader();

@@ -119,6 +119,17 @@ struct LongestWait {
   }
 };
 
+// The values are stored. The last two require feature::kTimeFailures.
+enum class JobFailure : uint8_t {
+  kRejected,
+  kExhausted,
+  kDelayTooLong,
+  kUnreadableTime,
+  kDueAfterRetention,
+};
+// Whether no worker has got the job, because of its cairn-deliver-at.
+constexpr bool IsTimeFailure(JobFailure failure) { return failure >= JobFailure::kDelayTooLong; }
+
 // Why granted offsets did not reach their worker. Applying a note twice changes nothing.
 struct ReadNote {
   enum class Type : int8_t {
@@ -137,9 +148,8 @@ struct ReadNote {
   int64_t delay_ms = 0;
   kafka::Tagged<std::vector<int64_t>> due_ms = {};  // It has the Unix time of each offset.
   kafka::Tagged<LongestWait> longest = {};
-  // In an empty note: this many jobs were delivered with an unreadable time, the last at `first`. A
-  // repeated note is counted again.
-  kafka::Tagged<int64_t> unreadable_times = {};
+  // With kNotDue: the jobs fail. Requires feature::kTimeFailures.
+  kafka::Tagged<JobFailure> failure = {};
 
   static void Fields(auto& self, auto& v) {
     v("partition", self.partition);
@@ -150,7 +160,8 @@ struct ReadNote {
     v("delay_ms", self.delay_ms);
     v("due_ms", self.due_ms, kafka::FieldRule().Tag(0));
     v("longest", self.longest, kafka::FieldRule().Tag(1));
-    v("unreadable_times", self.unreadable_times, kafka::FieldRule().Tag(2));
+    // Release 0.8 has used tag 2.
+    v("failure", self.failure, kafka::FieldRule().Tag(3));
   }
 };
 

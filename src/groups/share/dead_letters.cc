@@ -10,9 +10,8 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "broker/batch_rules.h"
-#include "broker/stored_kafka_configs.h"
 #include "cluster/node/node.h"
-#include "cluster/plan/settings/share_settings.h"
+#include "cluster/plan/settings/dead_letter_rules.h"
 #include "groups/share/job_reader.h"
 #include "log/compression.h"
 
@@ -20,12 +19,6 @@ namespace cairn::groups {
 namespace {
 
 constexpr size_t kLetterBatchBytes = 512 << 10;
-
-std::string_view FailureText(JobFailure failure) {
-  if (failure == JobFailure::kRejected) return "rejected by a worker";
-  if (failure == JobFailure::kExhausted) return "reached the delivery limit";
-  return "cairn-deliver-at is more than 30 days ahead";
-}
 
 // Belongs to the reader's executor.
 class LetterWriter : public std::enable_shared_from_this<LetterWriter> {
@@ -38,7 +31,8 @@ class LetterWriter : public std::enable_shared_from_this<LetterWriter> {
   absl::Status Prepare(cluster::Node& node, env::Executor& executor) {
     const auto view = node.metadata();
     const cluster::Topic* const topic = view->metadata.FindTopic(letters_.topic);
-    CAIRN_RETURN_IF_ERROR(CheckAcceptsDeadLetters(topic));
+    if (topic == nullptr) return absl::FailedPreconditionError("the topic does not exist");
+    CAIRN_RETURN_IF_ERROR(cluster::CheckAcceptsDeadLetters(topic->settings));
 
     const auto number = static_cast<size_t>(letters_.source.partition) % topic->partitions.size();
     target_ = node.OpenPartition(topic->group(number));
@@ -150,18 +144,22 @@ class LetterWriter : public std::enable_shared_from_this<LetterWriter> {
 
 }  // namespace
 
-absl::Status CheckAcceptsDeadLetters(const cluster::Topic* topic) {
-  if (topic == nullptr) return absl::FailedPreconditionError("the topic does not exist");
-
-  const auto enabled = topic->settings.kept.find(std::string(cluster::kAcceptsDeadLetters));
-  if (enabled == topic->settings.kept.end() || !broker::IsTrue(enabled->second)) {
-    return absl::FailedPreconditionError(
-        base::StrCat("the topic needs the config ", cluster::kAcceptsDeadLetters, "=true"));
+std::string_view FailureText(JobFailure failure) {
+  switch (failure) {
+    case JobFailure::kRejected:
+      return "rejected by a worker";
+    case JobFailure::kExhausted:
+      return "reached the delivery limit";
+    case JobFailure::kDelayTooLong:
+      return "cairn-deliver-at is more than 30 days ahead";
+    case JobFailure::kUnreadableTime:
+      return "cairn-deliver-at is unreadable: it must be a Unix time in seconds or milliseconds, "
+             "or "
+             "an RFC 3339 time with its zone";
+    case JobFailure::kDueAfterRetention:
+      return "cairn-deliver-at is later than the topic's retention.ms keeps the job";
   }
-  if (broker::IsCompacted(topic->settings)) {
-    return absl::FailedPreconditionError("the topic is compacted");
-  }
-  return absl::OkStatus();
+  return "failed";
 }
 
 size_t LetterBytes(const log::RecordView& letter) {

@@ -82,8 +82,8 @@ log::BatchLimits JobLimitsOf(const cluster::Topic& topic);
 // log::ValidateBatch, if it exceeds `limits`.
 absl::StatusOr<log::Batch> BuildJobBatch(log::BatchBuilder& jobs, const log::BatchLimits& limits);
 
-// `topic` may be null. Errors: FAILED_PRECONDITION with the reason.
-absl::Status CheckAcceptsDeadLetters(const cluster::Topic* topic);
+// The reason that a dead letter gives.
+std::string_view FailureText(JobFailure failure);
 
 // Reads on `reader`, and appends one batch. `done` runs on any thread. Markers and aborted records
 // get no letter. Errors: FAILED_PRECONDITION if the topic does not accept dead letters; those of

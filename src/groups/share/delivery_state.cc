@@ -5,7 +5,6 @@
 
 #include "base/debug_check.h"
 #include "base/json_bytes.h"
-#include "cluster/plan/settings/share_settings.h"
 
 namespace cairn::groups {
 namespace {
@@ -28,8 +27,15 @@ int64_t BackOffMs(const DeliveryRules& rules, const JobRange& range) {
                   std::max<int64_t>(first_ms, rules.max_retry_delay_ms));
 }
 
+bool DiscardsJobsOf(const DeliveryRules& rules, const LockHolder& worker) {
+  return rules.discards == cluster::Discards::kAll ||
+         (rules.discards == cluster::Discards::kOfKafkaWorkers && worker.session != 0);
+}
+
+// The range's holder is the worker at which the jobs fail.
 void FailJobs(const DeliveryContext& context, JobFailure failure, JobRange& range) {
-  range.state = JobState::kFailed;
+  range.is_discarded = !IsTimeFailure(failure) && DiscardsJobsOf(context.rules, *range.holder);
+  range.state = range.is_discarded ? JobState::kFinished : JobState::kFailed;
   range.failure = failure;
   const bool is_exhausted = failure == JobFailure::kExhausted;
   CountOutcome(context, is_exhausted ? JobOutcome::kExhausted : JobOutcome::kRejected, range);
@@ -126,6 +132,7 @@ void DeliveryState::Acquire(const Context& context, int64_t end, int64_t spread,
                LockJobs(context, fetch, range);
                fetch.wanted -= range.size();
              } else {  // The limit was lowered.
+               range.holder = fetch.holder;
                FailJobs(context, JobFailure::kExhausted, range);
              }
              return true;
@@ -280,7 +287,12 @@ int64_t DeliveryState::Apply(const Context& context, const ReadNote& note,
     if (!is_granted) return false;
 
     --range.deliveries;
-    if (note.delay_ms > kMaxScheduleMs) {
+    // A job that would get no dead letter waits until it is near enough to be scheduled.
+    const bool is_too_far =
+        note.delay_ms > kMaxScheduleMs && !DiscardsJobsOf(context.rules, *range.holder);
+    if (note.failure) {
+      FailJobs(context, *note.failure, range);
+    } else if (is_too_far) {
       FailJobs(context, JobFailure::kDelayTooLong, range);
     } else {
       RetryJobs(context, DelayOf(context, note, range), range);
@@ -398,6 +410,12 @@ int64_t DeliveryState::FinishFailed(OffsetSpan span) {
   return before - unfinished();
 }
 
+void DeliveryState::DiscardFailed() {
+  for (const JobRange& failed : Failed(INT64_MAX)) {
+    if (!IsTimeFailure(failed.failure)) discarded_ += FinishFailed({failed.first, failed.end});
+  }
+}
+
 bool DeliveryState::Finish(const base::OffsetSpans& spans, int64_t schedule_room) {
   const int64_t former_next = next_;
   std::vector<ScheduledJob> skipped;
@@ -493,6 +511,7 @@ void DeliveryState::Change(OffsetSpan span, absl::FunctionRef<bool(JobRange&)> c
     RemoveFromIndexes(range);
     if (change(range)) changes_.push_back({range.first, range.end});
     if (range.state == JobState::kFinished) {
+      if (range.is_discarded) discarded_ += range.size();
       at = ranges_.erase(at);
       continue;
     }

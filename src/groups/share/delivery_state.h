@@ -20,6 +20,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "base/types.h"
+#include "cluster/plan/settings/share_settings.h"
 #include "groups/share/acknowledgement.h"
 #include "groups/share/job_schedule.h"
 #include "groups/share/queue_report.h"
@@ -47,9 +48,8 @@ struct LockHolder {
   }
 };
 
-// The values of both enums are stored.
+// The values are stored.
 enum class JobState : uint8_t { kAvailable, kAcquired, kDelayed, kFailed, kFinished };
-enum class JobFailure : uint8_t { kRejected, kExhausted, kDelayTooLong };
 
 // The offsets [first, end), which are in the same state.
 struct JobRange {
@@ -57,6 +57,7 @@ struct JobRange {
   int64_t end = 0;
   JobState state = JobState::kAvailable;
   JobFailure failure = JobFailure::kRejected;  // It is set for a failed range.
+  bool is_discarded = false;                   // It is set only for a finished range.
   int16_t deliveries = 0;
   int32_t delay_ms = 0;  // This is the whole delay of a delayed range.
   int64_t until_ms = 0;  // The lock or the delay ends then.
@@ -77,6 +78,8 @@ struct DeliveryRules {
   std::optional<int32_t> retry_delay_ms = {};
   int32_t max_retry_delay_ms = 0;
   bool allows_renewals = true;
+  // A job that fails by its delivery time is never discarded.
+  cluster::Discards discards = cluster::Discards::kNone;
 };
 
 class DeliveryState {
@@ -159,6 +162,10 @@ class DeliveryState {
   size_t ErrorBytesIfCut(size_t max_bytes) const;
   // Finishes the failed jobs within `span`, and returns their number.
   int64_t FinishFailed(OffsetSpan span);
+  // Finishes the failed jobs that a worker has had.
+  void DiscardFailed();
+  // Returns the number of jobs that were discarded since the last call.
+  int64_t PopDiscarded() { return std::exchange(discarded_, 0); }
   // Finishes the offsets in any state. The undelivered ones between them are scheduled as due.
   // Returns false if it has stopped early, because that needs more than `schedule_room`.
   bool Finish(const base::OffsetSpans& spans, int64_t schedule_room);
@@ -175,6 +182,7 @@ class DeliveryState {
 
  private:
   // Calls `change` for the unfinished ranges within `span`. It returns whether to store the result.
+  // A range that it finishes with `is_discarded` is counted.
   void Change(OffsetSpan span, absl::FunctionRef<bool(JobRange&)> change);
   void AcquireScheduled(const Context& context, int64_t end, Fetch& fetch);
   void Schedule(const Context& context, const ReadNote& note);
@@ -196,6 +204,7 @@ class DeliveryState {
   std::map<LockHolder, int64_t> holders_;
   size_t holder_name_bytes_ = 0;
   size_t error_bytes_ = 0;
+  int64_t discarded_ = 0;
   std::array<int64_t, 4> counts_ = {};  // The index is a JobState.
 };
 

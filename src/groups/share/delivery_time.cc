@@ -14,20 +14,23 @@ namespace {
 
 // This is far beyond the longest delay, and small enough for sums.
 constexpr double kLatestDeliveryMs = 0x1p61;
-// As milliseconds, these are in early 1970. As seconds, they are the years 2001 to 2286.
-constexpr double kFirstLikelySeconds = 1e9;
-constexpr double kEndOfLikelySeconds = 1e10;
+// A time since 2001 has at least 10 digits as seconds, and 13 as milliseconds. Other numbers are
+// more likely a delay or a date than a time in the last century.
+constexpr double kFirstUnixSeconds = 1e9;
+constexpr double kEndOfUnixSeconds = 1e10;
+constexpr double kFirstUnixMs = 1e12;
 // Bounds the work for a header that is no time.
 constexpr size_t kMaxDeliveryTimeBytes = 128;
 
-std::optional<double> ReadMilliseconds(std::string_view text) {
-  double time_ms = 0;
+// Returns milliseconds.
+std::optional<double> ReadUnixTime(std::string_view text) {
+  double time = 0;
   const bool is_decimal = text.find_first_not_of("+-.0123456789Ee") == std::string_view::npos;
-  if (!is_decimal || !absl::SimpleAtod(base::AbslView(text), &time_ms)) return std::nullopt;
+  if (!is_decimal || !absl::SimpleAtod(base::AbslView(text), &time)) return std::nullopt;
 
-  const bool is_in_seconds = time_ms >= kFirstLikelySeconds && time_ms < kEndOfLikelySeconds;
-  if (is_in_seconds) return std::nullopt;
-  return time_ms;
+  if (time >= kFirstUnixSeconds && time < kEndOfUnixSeconds) return time * 1000;
+  if (time <= 0 || time >= kFirstUnixMs) return time;
+  return std::nullopt;
 }
 
 std::optional<double> ReadRfc3339(std::string text) {
@@ -54,7 +57,7 @@ std::optional<int64_t> ParseDeliveryTime(std::string_view text) {
   text = base::Trim(text);
   if (text.size() > kMaxDeliveryTimeBytes) return std::nullopt;
 
-  std::optional<double> time_ms = ReadMilliseconds(text);
+  std::optional<double> time_ms = ReadUnixTime(text);
   if (!time_ms) time_ms = ReadRfc3339(std::string(text));
   if (!time_ms) return std::nullopt;
   return static_cast<int64_t>(std::clamp(std::ceil(*time_ms), 0.0, kLatestDeliveryMs));

@@ -10,10 +10,11 @@ namespace {
 constexpr int64_t kExampleMs = 1'795'341'600'000;
 
 TEST(DeliveryTimeTest, AcceptsTheFormsThatLanguagesPrint) {
-  for (const char* text : {"1795341600000", " +1795341600000\n", "1795341600000.0", "1.7953416E12",
-                           "2026-11-22T10:00:00Z", "2026-11-22t10:00:00z",
-                           "2026-11-22 11:00:00+01:00", "2026-11-22T05:00:00.000-05:00",
-                           "2026-11-22T10:00Z", "2026-11-22T11:00+01:00[Europe/Paris]"}) {
+  for (const char* text :
+       {"1795341600000", " +1795341600000\n", "1795341600000.0", "1.7953416E12", "1795341600",
+        "1795341600.0", "2026-11-22T10:00:00Z", "2026-11-22t10:00:00z", "2026-11-22 11:00:00+01:00",
+        "2026-11-22T05:00:00.000-05:00", "2026-11-22T10:00Z",
+        "2026-11-22T11:00+01:00[Europe/Paris]"}) {
     EXPECT_EQ(ParseDeliveryTime(text), kExampleMs) << text;
   }
 }
@@ -22,13 +23,14 @@ TEST(DeliveryTimeTest, IsNeverEarly) {
   EXPECT_EQ(ParseDeliveryTime("1795341600000.25"), kExampleMs + 1);
   EXPECT_EQ(ParseDeliveryTime("2026-11-22T10:00:00.000001Z"), kExampleMs + 1);
   EXPECT_GT(ParseDeliveryTime("99999999999999999999999"), kExampleMs + kMaxScheduleMs);
+  EXPECT_EQ(ParseDeliveryTime("1795341600.5"), kExampleMs + 500);
   EXPECT_EQ(ParseDeliveryTime("-5"), 0);
 }
 
 TEST(DeliveryTimeTest, GuessesNoTimeZoneOrUnit) {
   for (const char* text :
        {"", "soon", "nan", "inf", "0x10", "1h", "2026-11-22", "2026-11-22T10:00:00",
-        "2026-11-22T10:00[UTC]", "infinite-future", "1795341600", "1795341600.5"}) {
+        "2026-11-22T10:00[UTC]", "infinite-future", "3600", "20261122", "202611221000"}) {
     EXPECT_EQ(ParseDeliveryTime(text), std::nullopt) << text;
   }
 }

@@ -22,6 +22,8 @@ constexpr int64_t kMaxLookAhead = 10'000;
 
 // A job in an unreachable archive is offered again after this long.
 constexpr int64_t kUnreachableDelayMs = 5'000;
+// So is a job with an unreadable time that cannot fail yet.
+constexpr int64_t kUnreadableDelayMs = 60'000;
 
 // The due time is 0 for a record without one. Nullopt: its header is unreadable.
 std::optional<LongestWait> WaitOf(const OpenedBatch& batch, size_t index) {
@@ -93,7 +95,6 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
 
     if (timer_ && !is_late_) executor().Cancel(*timer_);
     EndBatch();
-    for (const auto& [partition, note] : unreadable_times_) result_.notes.push_back(note);
     std::erase_if(result_.partitions, [](const auto& entry) {
       const ShareResult::Partition& partition = entry.second;
       return partition.status.ok() && partition.acquired.empty();
@@ -151,7 +152,7 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
       // Continue only after a job that was not due, because the schedule may know these already.
       if (has_next || !has_postponed_) return;
       const LongestWait wait = WaitOf(*found->batch, found->index).value_or(LongestWait());
-      if (!MaySchedule(wait)) return;
+      if (!MaySchedule(wait) || OutlastsRetention(wait, grant.partition)) return;
       Postpone(wait, kNoTicket, grant);
     }
   }
@@ -159,6 +160,18 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
   bool MaySchedule(const LongestWait& wait) const {
     return wanted_.schedules && wait.due_ms > wanted_.wall_ms &&
            wait.due_ms - wanted_.wall_ms <= kMaxScheduleMs;
+  }
+
+  bool OutlastsRetention(const LongestWait& wait, int32_t partition) const {
+    if (!wanted_.fails_by_time || !MaySchedule(wait)) return false;
+    const auto retention = wanted_.retention_ms.find(partition);
+    return retention != wanted_.retention_ms.end() && wait.age_ms > retention->second;
+  }
+
+  // The first job of the grant waits instead, while the coordinator may not know the failure.
+  void Fail(JobFailure failure, ShareGrant& grant) {
+    Skip(ReadNote::Type::kNotDue, grant.first + 1, grant, kUnreadableDelayMs);
+    if (wanted_.fails_by_time) result_.notes.back().failure.emplace(failure);
   }
 
   // Neighbours share a note.
@@ -215,7 +228,11 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
 
   void AddRecord(size_t index, ShareGrant& grant, std::vector<ShareGrant>& acquired) {
     const std::optional<LongestWait> readable_wait = WaitOf(*batch_, index);
-    const LongestWait wait = readable_wait.value_or(LongestWait());
+    if (!readable_wait) return Fail(JobFailure::kUnreadableTime, grant);
+    const LongestWait wait = *readable_wait;
+    if (OutlastsRetention(wait, grant.partition)) {
+      return Fail(JobFailure::kDueAfterRetention, grant);
+    }
     if (MaySchedule(wait)) return Postpone(wait, wanted_.ticket, grant);
     if (wait.due_ms > wanted_.wall_ms) {
       return Skip(ReadNote::Type::kNotDue, grant.first + 1, grant, wait.due_ms - wanted_.wall_ms);
@@ -230,21 +247,12 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
     batch_records_.push_back(bytes);
     batch_bytes_ += bytes.size();
     ++result_.records;
-    if (!readable_wait && grant.deliveries == 1) CountUnreadableTime(grant);
 
     const bool extends_last_grant = !acquired.empty() && acquired.back().end == grant.first &&
                                     acquired.back().deliveries == grant.deliveries;
     if (!extends_last_grant) acquired.push_back(grant);
     ++grant.first;
     acquired.back().end = grant.first;
-  }
-
-  void CountUnreadableTime(const ShareGrant& grant) {
-    ReadNote& note = unreadable_times_[grant.partition];
-    note.partition = grant.partition;
-    note.first = grant.first;
-    note.end = grant.first;
-    note.unreadable_times.emplace(note.unreadable_times.value_or(0) + 1);
   }
 
   bool Fits(size_t body_bytes) const {
@@ -287,7 +295,6 @@ class GrantReading : public std::enable_shared_from_this<GrantReading> {
   bool is_late_ = false;
   bool has_postponed_ = false;
   int64_t looked_ahead_ = 0;
-  std::map<int32_t, ReadNote> unreadable_times_;  // The key is the partition.
 
   // These describe the batch whose records are being added to the response.
   std::shared_ptr<const OpenedBatch> batch_;

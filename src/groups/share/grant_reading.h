@@ -27,7 +27,10 @@ struct GrantsToRead {
   // Otherwise a batch goes out as stored if the worker has acquired at least half of it.
   bool only_acquired = false;
   int64_t wall_ms = 0;
-  bool schedules = false;  // The coordinator accepts notes with due times.
+  bool schedules = false;      // The coordinator accepts notes with due times.
+  bool fails_by_time = false;  // It accepts notes with a failure, too.
+  // Maps a partition to its retention. A job that is due after that fails.
+  std::map<int32_t, int64_t> retention_ms = {};
   base::PoolUser user = {};
   // Records that take longer to read are returned, because an expired lock counts as a delivery.
   int64_t patience_ns = 0;

@@ -18,6 +18,7 @@
 #include "absl/status/statusor.h"
 #include "base/memory_pool.h"
 #include "broker/partition.h"
+#include "broker/topic.h"
 #include "env/executor.h"
 #include "groups/share/acknowledgement.h"
 #include "log/records.h"
@@ -36,6 +37,10 @@ absl::StatusOr<std::shared_ptr<broker::Partition>> OpenSharePartition(const clus
                                                                       const SharePartition& id,
                                                                       broker::Isolation isolation,
                                                                       ReadsFor reader);
+
+inline bool DeletesByAge(const broker::TopicSettings& settings) {
+  return (settings.cleanup_policy & broker::kCleanupDelete) != 0 && settings.retention_ms >= 0;
+}
 
 // For an error of an unreachable archive: the first offset that does not need it. Otherwise 0.
 int64_t LocalStartIn(const absl::Status& error);

@@ -82,7 +82,7 @@ struct QueueReport {
   // The reason why failed records wait, or empty if they do not.
   std::string dead_letter_error;
   kafka::Tagged<bool> paused = {};
-  // A warning about delayed jobs, or about letters without copies.
+  // Why jobs are held up, or will be removed before they are due.
   kafka::Tagged<std::string> warning = {};
   // It is set only on the coordinator's node.
   JobOutcomes outcomes = {};

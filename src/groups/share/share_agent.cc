@@ -39,6 +39,9 @@ void ShareAgent::RefreshSettings() {
   const auto settings =
       cluster::WithQueueDefaults(cluster::SettingsOfGroup(view->metadata.group_settings, group_));
   is_managed_ = Has(view->metadata, cluster::feature::kManagedQueues);
+  fails_by_time_ = Has(view->metadata, cluster::feature::kTimeFailures);
+  copies_failed_ = !TextOf(settings, cluster::kDeadLetterTopic).empty() &&
+                   TextOf(settings, cluster::kDeadLetterCopies) == "true";
   isolation_ =
       IsSet(settings, cluster::kShareIsolation) ? TextOf(settings, cluster::kShareIsolation) : "";
   lock_ms_ = ValueOf(settings, cluster::kShareLockDuration);

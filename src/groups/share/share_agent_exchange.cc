@@ -279,6 +279,7 @@ void ShareAgent::Read(const Flight::Step& step, std::vector<ShareGrant> grants, 
       .only_acquired = request.asked.session == 0,
       .wall_ms = node_.clock().WallMs(),
       .schedules = is_managed_,
+      .fails_by_time = fails_by_time_,
       .user = request.asked.user,
       .patience_ns = std::min(request.result.lock_ms * kNsPerMs / 4, kReadPatienceNs)};
 
@@ -289,11 +290,19 @@ void ShareAgent::Read(const Flight::Step& step, std::vector<ShareGrant> grants, 
     wanted.only_acquired = true;
   }
 
+  // Without a copy in a dead letter, failing would not save a job from retention.
+  const auto view = copies_failed_ ? node_.metadata() : nullptr;
   for (ShareGrant& grant : wanted.grants) {
     grant.partition = step.fetched.at(grant.partition);
     const ShareSource& source = *request.sources[static_cast<size_t>(grant.partition)]->source;
     wanted.readers[grant.partition] = source.reader();
     wanted.unreachable_below[grant.partition] = source.unreachable_below();
+
+    const cluster::Topic* const topic =
+        view ? view->metadata.FindTopic(source.id().topic) : nullptr;
+    if (topic != nullptr && DeletesByAge(topic->settings)) {
+      wanted.retention_ms[grant.partition] = topic->settings.retention_ms;
+    }
   }
 
   auto done = scope_.Bind(

@@ -93,7 +93,7 @@ const ShareQueue::Conditions& ShareGroup::Refresh() {
         cluster::WithQueueDefaults(cluster::SettingsOfGroup(view->metadata.group_settings, id_));
     declared_ = cluster::DeclaredTopics(settings_);
     conditions_.rules = DeliveryRulesOf(settings_);
-    conditions_.keeps_failed = !is_informed || !cluster::DiscardsFailedJobs(settings_);
+    if (is_informed) conditions_.rules.discards = cluster::DiscardsOf(settings_);
     conditions_.is_managed = Has(view->metadata, cluster::feature::kManagedQueues);
     conditions_.find_gaps = [&owner = node()](const SharePartition& id) {
       return owner.metadata()->metadata.GapsOf(id.topic, id.partition);
@@ -454,9 +454,9 @@ GroupRecord ShareGroup::Record(int64_t now_ms) const {
 }
 
 QueueReport ShareGroup::Report() const {
-  QueueReport report{.dead_letter_error = dead_letter_error_, .outcomes = queue_.outcomes()};
+  QueueReport report{.dead_letter_error = WhyFailedJobsWait(), .outcomes = queue_.outcomes()};
   if (conditions_.is_paused) report.paused.emplace(true);
-  if (const std::string warning = AllWarnings(); !warning.empty()) report.warning.emplace(warning);
+  if (!warning_.empty()) report.warning.emplace(warning_);
 
   const int64_t wall_ms = node().clock().WallMs();
   for (const auto& [key, partition] : queue_.partitions()) {

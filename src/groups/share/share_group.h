@@ -166,9 +166,13 @@ class ShareGroup final : public AnyGroup {
   // Acquires, renews or ends the call's claim. Returns false if the call may not proceed.
   bool UpdateClaim(const QueueControlCall& call);
   ErrorCode MarkRedriven(const QueueControlCall& call, const QueueControlCall::Part& part);
+  // False while the settings say neither where letters go, nor whether they hold their jobs.
+  bool HasLetterSettings() const;
+  // Returns an empty string if none waits.
+  std::string WhyFailedJobsWait() const;
   std::string DelayWarning() const;
-  // Returns `warning_`, and the remarks that do not concern the cluster's health.
-  std::string AllWarnings() const;
+  // Says so if failed jobs that get no letters keep the others from being delivered.
+  std::string KeptJobsWarning() const;
   void UpdateWarning();
 
   const Dependencies dependencies_;

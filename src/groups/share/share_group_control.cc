@@ -1,5 +1,8 @@
 // The parts of ShareGroup that serve operators: their actions, and warnings.
+#include <set>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_join.h"
 #include "base/escaped_name.h"
@@ -14,8 +17,8 @@ namespace {
 
 // A step of a redrive takes a few seconds at most. If its node fails, the next one waits this long.
 constexpr int64_t kRedriveClaimMs = 30'000;
-// How long after the last of them unreadable delivery times are reported.
-constexpr int64_t kUnreadableTimesShownMs = int64_t{24} * 3600 * 1000;
+// The jobs that a description names of those that wait for a dead-letter topic.
+constexpr int64_t kNamedFailedJobs = 3;
 
 }  // namespace
 
@@ -121,14 +124,13 @@ std::string ShareGroup::DelayWarning() const {
 
     const cluster::Topic* const topic = view->metadata.FindTopic(key.first);
     const auto& longest = partition.header.longest;
-    const bool has_retention = topic != nullptr &&
-                               (topic->settings.cleanup_policy & broker::kCleanupDelete) != 0 &&
-                               topic->settings.retention_ms >= 0;
+    const bool has_retention = topic != nullptr && DeletesByAge(topic->settings);
     const bool has_future_job = longest && longest->due_ms > conditions_.wall_ms;
     if (has_retention && has_future_job && longest->age_ms > topic->settings.retention_ms) {
-      return base::StrCat(
+      warning = base::StrCat(
           "has delayed jobs that retention will remove before they are due; raise retention.ms of ",
           key.first, " above ", longest->age_ms);
+      break;
     }
 
     const bool is_full = partition.offer == kNoOffer && !conditions_.is_paused &&
@@ -141,29 +143,58 @@ std::string ShareGroup::DelayWarning() const {
   return warning;
 }
 
-std::string ShareGroup::AllWarnings() const {
-  std::vector<std::string> warnings;
-  if (!warning_.empty()) warnings.push_back(warning_);
-  if (cluster::LacksCopySetting(settings_)) {
-    warnings.push_back(
-        base::StrCat("writes dead letters without their jobs, which cannot be redriven; set ",
-                     cluster::kDeadLetterCopies.name, " to true, or to false to accept that"));
+bool ShareGroup::HasLetterSettings() const {
+  return !TextOf(settings_, cluster::kDeadLetterTopic).empty() &&
+         !cluster::LacksCopySetting(settings_);
+}
+
+std::string ShareGroup::WhyFailedJobsWait() const {
+  if (queue_.failed() == 0 || HasLetterSettings()) return dead_letter_error_;
+
+  std::vector<std::string> named;
+  std::set<std::string> topics(declared_.begin(), declared_.end());
+  for (const auto& [key, partition] : queue_.partitions()) {
+    if (declared_.empty() && !partition.header.holds_letters) topics.insert(key.first);
+    for (const JobRange& range : partition.state.Failed(kNamedFailedJobs - std::ssize(named))) {
+      for (int64_t offset = range.first; offset < range.end; ++offset) {
+        named.push_back(base::StrCat(key.first, "/", key.second, " offset ", offset, " (",
+                                     FailureText(range.failure), ")"));
+      }
+    }
+  }
+  if (const int64_t others = queue_.failed() - std::ssize(named); others > 0) {
+    named.push_back(base::StrCat("and ", others, " more"));
   }
 
-  const ShareQueue::UnreadableTimes& unreadable = queue_.unreadable_times();
-  if (unreadable.jobs > 0 &&
-      conditions_.now_ms - unreadable.delivered_ms < kUnreadableTimesShownMs) {
-    warnings.push_back(
-        base::StrCat("has delivered ", unreadable.jobs, unreadable.jobs == 1 ? " job" : " jobs",
-                     " with an unreadable cairn-deliver-at without delay, most recently ",
-                     unreadable.partition.first, "/", unreadable.partition.second, " offset ",
-                     unreadable.offset));
+  const std::string cause =
+      cluster::LacksCopySetting(settings_)
+          ? base::StrCat("does not say whether dead letters hold their jobs; set ",
+                         cluster::kDeadLetterCopies.name,
+                         " to true, which a redrive requires, or to false")
+          : base::StrCat("has no dead-letter topic; `cairn queue create ", base::EscapeName(id_),
+                         " --topics ", absl::StrJoin(topics, ","), "` adds one");
+  return base::StrCat("the queue ", cause, ". It keeps ", absl::StrJoin(named, ", "));
+}
+
+std::string ShareGroup::KeptJobsWarning() const {
+  if (queue_.failed() == 0 || HasLetterSettings() || conditions_.is_paused) return "";
+
+  std::string warning;
+  for (const auto& [key, partition] : queue_.partitions()) {
+    const int64_t failed = partition.state.count(JobState::kFailed);
+    if (partition.offer == kNoOffer && 2 * failed > partition.state.unfinished()) {
+      warning =
+          base::StrCat("has reached its limit of unfinished jobs in ", key.first, "/", key.second,
+                       ", so later jobs wait until its failed ones get dead letters");
+      break;
+    }
   }
-  return absl::StrJoin(warnings, ". It also ");
+  return warning;
 }
 
 void ShareGroup::UpdateWarning() {
-  std::string warning = DelayWarning();
+  std::string warning = KeptJobsWarning();
+  if (warning.empty()) warning = DelayWarning();
   if (warning == warning_) return;
   warning_ = std::move(warning);
   warning_finding_ = warning_.empty() ? nullptr

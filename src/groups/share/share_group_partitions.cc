@@ -343,12 +343,9 @@ void ShareGroup::TrimTopic(std::vector<SharePartition> partitions) {
 // ---- dead letters ----
 
 void ShareGroup::SendDeadLetters() {
-  if (queue_.failed() == 0) return SetDeadLetterError("");
-  if (sends_letters_ || !conditions_.keeps_failed || !MayChange()) return;
-  if (TextOf(settings_, cluster::kDeadLetterTopic).empty()) {
-    return SetDeadLetterError(
-        "has no dead-letter topic; run `cairn queue set` with --dead-letters or --discard-failed");
-  }
+  // Jobs that wait for their owner's settings are no failure of the cluster's duty.
+  if (queue_.failed() == 0 || !HasLetterSettings()) return SetDeadLetterError("");
+  if (sends_letters_ || !MayChange()) return;
 
   const auto has_failed = [this](const auto& entry) {
     const auto held = uncopied_.find(entry.first);

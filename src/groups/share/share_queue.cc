@@ -113,11 +113,7 @@ void ShareQueue::Update(Partition& partition, absl::FunctionRef<void(DeliverySta
 
   add_to_totals(-1);
   change(state);
-  if (!conditions_.keeps_failed) {
-    for (const JobRange& range : state.Failed(INT64_MAX)) {
-      AddToCount(state.FinishFailed({range.first, range.end}), partition.header.discarded);
-    }
-  }
+  AddToCount(state.PopDiscarded(), partition.header.discarded);
 
   add_to_totals(1);
   scheduled_ += state.schedule().size() - scheduled_before;
@@ -218,14 +214,6 @@ base::OffsetSpans ShareQueue::GapsOf(const Partition& partition) const {
 }
 
 void ShareQueue::ApplyNote(Partition& partition, const ReadNote& note) {
-  if (note.unreadable_times) {
-    unreadable_times_ = {.jobs = unreadable_times_.jobs + *note.unreadable_times,
-                         .partition = QueueKeyOf(partition.header.id),
-                         .offset = note.first,
-                         .delivered_ms = conditions_.now_ms};
-    return;
-  }
-
   base::OffsetSpans gaps;
   if (note.type == ReadNote::Type::kRemoved) gaps = GapsOf(partition);
   Update(partition, [&](DeliveryState& state) {
@@ -351,10 +339,13 @@ void ShareQueue::EndSessions(absl::FunctionRef<bool(const LockHolder&)> selects,
 void ShareQueue::Expire() {
   due_ms_ = INT64_MAX;
   for (auto& [key, partition] : partitions_) {
-    // Failed records are finished here after their dead-letter topic was unset.
-    const bool is_due = partition.state.due_ms() <= conditions_.now_ms;
-    if (is_due || partition.state.count(JobState::kFailed) > 0) {
+    if (partition.state.due_ms() <= conditions_.now_ms) {
       Update(partition, [this](DeliveryState& state) { state.Expire(context()); });
+    }
+    // These have failed before the queue was told to discard.
+    const bool has_failed = partition.state.count(JobState::kFailed) > 0;
+    if (has_failed && conditions_.rules.discards == cluster::Discards::kAll) {
+      Update(partition, [](DeliveryState& state) { state.DiscardFailed(); });
     }
     if (partition.state.schedule().size() > 0) UpdateOffer(partition);
     NoteTimers(partition.state);

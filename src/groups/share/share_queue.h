@@ -27,7 +27,6 @@ class ShareQueue {
   // The group keeps these current.
   struct Conditions {
     DeliveryRules rules;
-    bool keeps_failed = false;
     bool is_paused = false;
     bool is_managed = false;  // Every node has feature::kManagedQueues.
     int64_t max_scheduled = 0;
@@ -44,15 +43,6 @@ class ShareQueue {
     bool is_held = false;       // It follows TopicCatalog::IsHeld.
     int64_t offer = kNoOffer;
     int64_t lowered_in = 0;  // The offer last fell in this version.
-  };
-
-  // The jobs that were delivered at once, because their cairn-deliver-at is no time. Not stored.
-  struct UnreadableTimes {
-    int64_t jobs = 0;
-    // These describe the last such job.
-    QueueKey partition = {};
-    int64_t offset = 0;
-    int64_t delivered_ms = 0;  // This time is monotonic.
   };
 
   // `conditions` and `topics` outlive the queue. Each stored lock gets a full duration.
@@ -72,7 +62,6 @@ class ShareQueue {
   // Whether a Kafka worker has held jobs without a break since then.
   bool HasSessionBusySince(int64_t time_ms) const;
   const JobOutcomes& outcomes() const { return outcomes_; }
-  const UnreadableTimes& unreadable_times() const { return unreadable_times_; }
   // Expire has no work before this time.
   int64_t due_ms() const { return due_ms_; }
   // Rises when an offer falls.
@@ -132,7 +121,6 @@ class ShareQueue {
   std::map<QueueKey, Partition> partitions_;
   std::set<QueueKey> changed_;
   JobOutcomes outcomes_ = {};
-  UnreadableTimes unreadable_times_;
   int64_t unfinished_ = 0;
   int64_t failed_ = 0;
   int64_t holders_ = 0;

@@ -136,8 +136,9 @@ TEST_F(ShareQueueTest, CopiedProgressLeavesOnlyTheUnfinishedJobs) {
 
 TEST_F(ShareQueueTest, ErrorsAndCountsOfFailedJobsSurviveARestart) {
   Fetch(3, 3);
+  conditions_.rules.discards = cluster::Discards::kAll;
   Acknowledge({0, 2, AckType::kReject});
-  conditions_.keeps_failed = true;
+  conditions_.rules.discards = cluster::Discards::kNone;
   Acknowledge({.first = 2, .end = 3, .type = AckType::kReject, .error = "no such user"});
   Restart();
   EXPECT_EQ(*state().Failed(1).at(0).error, "no such user");
@@ -147,10 +148,46 @@ TEST_F(ShareQueueTest, ErrorsAndCountsOfFailedJobsSurviveARestart) {
   EXPECT_EQ(partition().header.dead_lettered.value_or(0), 1);
 }
 
+TEST_F(ShareQueueTest, AnUndeclaredQueueDiscardsOnlyTheJobsOfKafkaWorkers) {
+  conditions_.rules.discards = cluster::Discards::kOfKafkaWorkers;
+  Fetch(1, 2);
+  Acknowledge({0, 1, AckType::kReject});
+  session_ = 7;
+  Fetch(1, 2);
+  Acknowledge({1, 2, AckType::kReject});
+
+  Restart();
+  queue_->Expire();
+  ASSERT_EQ(queue_->failed(), 1);
+  EXPECT_EQ(state().Failed(1).at(0).first, 0);
+  EXPECT_EQ(partition().header.discarded.value_or(0), 1);
+}
+
+TEST_F(ShareQueueTest, AJobThatNoWorkerHasHadIsNeverDiscarded) {
+  conditions_.rules.discards = cluster::Discards::kAll;
+  Fetch(2, 2);
+  const ReadNote unreadable{.ticket = ticket_,
+                            .first = 0,
+                            .end = 1,
+                            .type = ReadNote::Type::kNotDue,
+                            .failure = JobFailure::kUnreadableTime};
+  const ReadNote too_far{.ticket = ticket_,
+                         .first = 1,
+                         .end = 2,
+                         .type = ReadNote::Type::kNotDue,
+                         .delay_ms = kMaxScheduleMs + 1};
+  queue_->Exchange({.ticket = ++ticket_, .partitions = ids_, .notes = {unreadable, too_far}});
+
+  Restart();
+  queue_->Expire();
+  EXPECT_EQ(state().Failed(2).at(0).failure, JobFailure::kUnreadableTime);
+  EXPECT_EQ(state().count(JobState::kDelayed), 1);
+  EXPECT_EQ(partition().header.discarded.value_or(0), 0);
+}
+
 TEST_F(ShareQueueTest, TheErrorsOfAMassFailureAreShortenedAndNotDropped) {
   constexpr int32_t kJobs = 10'000;
   constexpr int32_t kJobsPerCall = 500;
-  conditions_.keeps_failed = true;
   Fetch(kJobs, kJobs);
   for (int64_t first = 0; first < kJobs; first += kJobsPerCall) {
     AckSet acks;
@@ -176,7 +213,6 @@ TEST_F(ShareQueueTest, TheErrorsOfAMassFailureAreShortenedAndNotDropped) {
 TEST_F(ShareQueueTest, TheShortestErrorsOfAllPartitionsMayExceedTheirBudget) {
   constexpr int32_t kJobs = 15'000;  // of each partition
   constexpr int32_t kJobsPerCall = 5'000;
-  conditions_.keeps_failed = true;
   conditions_.rules.max_unfinished = kJobs;
   for (const SharePartition& id : ids_) {
     for (int64_t first = 0; first < kJobs; first += kJobsPerCall) {
@@ -204,7 +240,6 @@ TEST_F(ShareQueueTest, TheShortestErrorsOfAllPartitionsMayExceedTheirBudget) {
 }
 
 TEST_F(ShareQueueTest, AQueueAtItsQuotaKeepsTheBeginningOfAnError) {
-  conditions_.keeps_failed = true;
   conditions_.room = ShareQueue::Room::kLittle;
   Fetch(1, 1);
   Acknowledge({.first = 0, .end = 1, .type = AckType::kReject, .error = "no such user as nobody"});

@@ -193,7 +193,7 @@ absl::Status WriteAckResults(const QueueNames& names, const groups::ShareResult&
 void WriteQueueRules(const cluster::GroupSettings& settings, v1::QueueRules& rules) {
   rules.set_delivery_limit(ValueOf(settings, cluster::kShareDeliveryLimit));
   rules.set_dead_letter_topic(TextOf(settings, cluster::kDeadLetterTopic));
-  rules.set_discards_failed(cluster::DiscardsFailedJobs(settings));
+  rules.set_discards_failed(cluster::DiscardsOf(settings) == cluster::Discards::kAll);
   rules.set_paused(TextOf(settings, cluster::kQueuePaused) == "true");
   rules.set_allows_renewals(TextOf(settings, cluster::kShareRenewals) == "true");
 }

@@ -2,137 +2,22 @@
 
 #include <algorithm>
 #include <functional>
-#include <set>
 #include <string>
 #include <utility>
 
-#include "absl/strings/match.h"
-#include "absl/strings/str_join.h"
 #include "base/escaped_name.h"
-#include "base/status_macros.h"
-#include "broker/batch_rules.h"
 #include "cairn/v1/queues.pb.h"
 #include "cluster/plan/settings/share_settings.h"
 #include "groups/share/call_with_retries.h"
-#include "groups/share/dead_letters.h"
 #include "groups/share/share_calls.h"
 #include "operations/group_changes.h"
-#include "operations/topic_changes.h"
 #include "rpc/groups/group_codec.h"
+#include "rpc/queues/queue_creation.h"
 #include "rpc/queues/redrive.h"
 #include "rpc/unary_call.h"
 
 namespace cairn::rpc {
 namespace {
-
-// Room for the headers that a letter adds to its job.
-constexpr int64_t kLetterHeaderBytes = 4096;
-
-// ---- create ----
-
-struct QueuePlan {
-  cluster::ConfigureGroup change;
-  std::string dead_letters = {};
-  int64_t letter_bytes = 0;
-};
-
-absl::Status PlanDeadLetters(const cluster::GroupSettings& present,
-                             const v1::CreateQueueRequest& request, QueuePlan& plan) {
-  cluster::GroupSettings asked;
-  for (const auto& one : request.settings()) asked[one.first] = base::Trim(one.second);
-  if (IsSet(asked, cluster::kDeadLetterTopic) ||
-      absl::EqualsIgnoreCase(TextOf(asked, cluster::kQueueDiscards), "true")) {
-    plan.dead_letters = TextOf(asked, cluster::kDeadLetterTopic);
-  } else {
-    plan.dead_letters = TextOf(present, cluster::kDeadLetterTopic);
-    if (plan.dead_letters.empty()) plan.dead_letters = request.group() + "-dead-letters";
-    if (!broker::ValidateTopicName(plan.dead_letters).ok()) {
-      return absl::InvalidArgumentError(
-          "the queue's name cannot be part of a topic name; specify its dead-letter topic");
-    }
-  }
-  asked[std::string(cluster::kDeadLetterTopic.name)] = plan.dead_letters;
-  if (!plan.dead_letters.empty() && !IsSet(present, cluster::kDeadLetterCopies))
-    asked.emplace(cluster::kDeadLetterCopies.name, "true");
-  plan.change.settings.insert(asked.begin(), asked.end());
-  return absl::OkStatus();
-}
-
-absl::StatusOr<QueuePlan> PlanQueue(const ServiceContext& context, const CallReport& report,
-                                    const v1::CreateQueueRequest& request) {
-  const std::string group = base::UnescapeName(request.group());
-  QueuePlan plan{.change = {.group = base::EscapeName(group)}};
-  const std::set<std::string> topics(request.topics().begin(), request.topics().end());
-  if (topics.empty() || topics.contains(""))
-    return absl::InvalidArgumentError("`topics` must name at least one topic");
-  for (const std::string& name : topics) {
-    CAIRN_RETURN_IF_ERROR(report.Require(operations::kUseTopicInGroup, {.name = name}));
-    CAIRN_ASSIGN_OR_RETURN(const broker::TopicInfo topic, context.broker.DescribeTopic(name));
-    // Kafka clients may send larger records than others.
-    const uint64_t job_bytes = broker::BatchRulesOf(topic.settings).kafka_limits.max_record_bytes;
-    plan.letter_bytes = std::clamp(static_cast<int64_t>(job_bytes) + kLetterHeaderBytes,
-                                   plan.letter_bytes, broker::kMaxTopicBatchBytes);
-  }
-  const auto present =
-      cluster::SettingsOfGroup(context.node.metadata()->metadata.group_settings, group);
-  const std::string list = absl::StrJoin(topics, ",");
-  if (const std::string declared = TextOf(present, cluster::kQueueTopics);
-      !declared.empty() && declared != list) {
-    return absl::AlreadyExistsError(
-        "the queue is declared on other topics; `cairn queue set --topics` changes them");
-  }
-  plan.change.settings[std::string(cluster::kQueueTopics.name)] = list;
-  CAIRN_RETURN_IF_ERROR(PlanDeadLetters(present, request, plan));
-  return plan;
-}
-
-void ProvideDeadLetterTopic(const operations::Context& context, const QueuePlan& plan,
-                            absl::AnyInvocable<void(absl::Status)> done) {
-  if (plan.dead_letters.empty()) return done(absl::OkStatus());
-  const auto view = context.node.metadata();
-  if (const cluster::Topic* const topic = view->metadata.FindTopic(plan.dead_letters)) {
-    const absl::Status usable = groups::CheckAcceptsDeadLetters(topic);
-    return done(usable.ok()
-                    ? usable
-                    : absl::FailedPreconditionError(base::StrCat(
-                          plan.dead_letters, " cannot take dead letters: ", usable.message())));
-  }
-  operations::NewTopic topic{.partition_count = 1};
-  topic.settings.retention_ms = topic.settings.retention_bytes = -1;
-  topic.settings.max_record_bytes = plan.letter_bytes;
-  topic.settings.max_batch_bytes =
-      std::max(plan.letter_bytes, broker::TopicSettings().max_batch_bytes);
-  topic.settings.kept[std::string(cluster::kAcceptsDeadLetters)] = "true";
-  operations::CreateTopic(
-      context, plan.dead_letters, operations::EarlierRecords::kNowhere, [&topic] { return topic; },
-      [then = std::move(done)](const absl::StatusOr<broker::TopicInfo>& made) mutable {
-        then(absl::IsAlreadyExists(made.status()) ? absl::OkStatus() : made.status());
-      });
-}
-
-// A dry run comes first, so that a rejected request leaves no topic behind.
-void CreateQueue(const ServiceContext& context, UnaryCall* call,
-                 const v1::CreateQueueRequest* request, v1::CreateQueueResponse* response) {
-  const auto planned = PlanQueue(context, call->report(), *request);
-  if (!planned.ok()) return call->End(planned.status());
-  response->set_dead_letter_topic(planned->dead_letters);
-  groups::Coordinators& coordinators = context.groups.coordinators();
-  const auto declare = [&coordinators, call, change = planned->change](const absl::Status& status) {
-    if (!status.ok()) return call->End(status);
-    operations::ConfigureGroup(call->report().ForChange(), coordinators, change,
-                               EndWithStatus(call));
-  };
-  operations::Context trial = call->report().ForChange();
-  trial.commit.dry_run = true;
-  operations::ConfigureGroup(trial, coordinators, planned->change,
-                             [call, declare, plan = *planned](const absl::Status& status) {
-                               status.ok() ? ProvideDeadLetterTopic(call->report().ForChange(),
-                                                                    plan, declare)
-                                           : call->End(status);
-                             });
-}
-
-// ---- existing queues ----
 
 // Ends the call if there is no such queue.
 void WithQueue(const ServiceContext& context, UnaryCall* call, const std::string& field,

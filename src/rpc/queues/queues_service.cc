@@ -7,6 +7,7 @@
 #include "rpc/message_codec.h"
 #include "rpc/queues/queue_codec.h"
 #include "rpc/queues/queue_control.h"
+#include "rpc/queues/queue_creation.h"
 
 namespace cairn::rpc {
 namespace {
@@ -31,9 +32,7 @@ class QueueCall final : public CallEvents {
     const absl::Status parsed = ParseMessage(bytes, request);
     auto read = parsed.ok() ? ReadQueueRequest(context_, report_, request) : parsed;
     if (read.ok())
-      names_ = {read->asked.group, read->asked.partitions,
-                cluster::SettingsOfGroup(context_.node.metadata()->metadata.group_settings,
-                                         read->asked.group),
+      names_ = {read->asked.group, read->asked.partitions, SettingsOf(read->asked.group),
                 std::move(read->stale_acks)};
     call_.TellTo(*this);
     if (!read.ok()) return Fail(read.status());
@@ -59,8 +58,20 @@ class QueueCall final : public CallEvents {
  private:
   ~QueueCall() = default;
 
+  cluster::GroupSettings SettingsOf(const std::string& group) const {
+    return cluster::SettingsOfGroup(context_.node.metadata()->metadata.group_settings, group);
+  }
+
   void OnResult(groups::ShareResult result) {
     result_ = std::move(result);
+    if (!result_.created) return RespondSoon();
+    AddDefaultDeadLetters(context_, report_, names_.group, names_.partitions, [this] {
+      names_.settings = SettingsOf(names_.group);
+      RespondSoon();
+    });
+  }
+
+  void RespondSoon() {
     const bool is_large = result_.memory.size_bytes() > kInlineJobBytes;
     if (!is_large || !report_.readers().Submit([this] { Respond(); })) Respond();
   }

@@ -74,7 +74,7 @@ class RedriveStep : public std::enable_shared_from_this<RedriveStep> {
   void Start(const groups::QueueReport& queue) {
     for (const groups::QueuePartition& one : queue.partitions)
       targets_.emplace(one.topic, one.partition);
-    if (absl::Status opened = Open(); !opened.ok()) return call_.End(std::move(opened));
+    if (absl::Status opened = Open(queue); !opened.ok()) return call_.End(std::move(opened));
     if (const int64_t pause_ns = ChargeQuotas(); pause_ns > 0)
       return RepeatAfter(std::min(pause_ns, kMaxRedrivePauseNs));
     context_.groups.FindOffsets({{letters_.topic, letters_.partition}}, -1,
@@ -95,11 +95,15 @@ class RedriveStep : public std::enable_shared_from_this<RedriveStep> {
                    });
   }
 
-  absl::Status Open() {
+  absl::Status Open(const groups::QueueReport& queue) {
     const std::string name =
         TextOf(cluster::SettingsOfGroup(view_->metadata.group_settings, group_),
                cluster::kDeadLetterTopic);
     const cluster::Topic* const topic = view_->metadata.FindTopic(name);
+    if (topic == nullptr && !queue.dead_letter_error.empty()) {
+      return absl::FailedPreconditionError(
+          base::StrCat("failed jobs need their dead letters first: ", queue.dead_letter_error));
+    }
     if (topic == nullptr)
       return absl::FailedPreconditionError("the queue has no dead-letter topic");
     CAIRN_RETURN_IF_ERROR(call_.report().Check(operations::kConsume, {.name = name}));

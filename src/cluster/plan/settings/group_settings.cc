@@ -200,9 +200,12 @@ GroupSettings VisibleSettings(GroupSettings settings) {
   return settings;
 }
 
-bool DiscardsFailedJobs(const GroupSettings& settings) {
-  return TextOf(settings, kDeadLetterTopic).empty() &&
-         (TextOf(settings, kQueueTopics).empty() || TextOf(settings, kQueueDiscards) == "true");
+Discards DiscardsOf(const GroupSettings& settings) {
+  if (!TextOf(settings, kDeadLetterTopic).empty()) return Discards::kNone;
+  if (TextOf(settings, kQueueDiscards) == "true") return Discards::kAll;
+  const bool has_chosen =
+      IsSet(settings, kQueueDiscards) || !TextOf(settings, kQueueTopics).empty();
+  return has_chosen ? Discards::kNone : Discards::kOfKafkaWorkers;
 }
 
 absl::Status CheckQueueReads(const GroupSettings& settings, std::string_view topic) {

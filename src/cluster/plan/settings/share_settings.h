@@ -71,7 +71,7 @@ inline constexpr GroupSetting kQueuePaused =
               "A paused queue delivers nothing, but takes acknowledgements.");
 inline constexpr GroupSetting kQueueDiscards =
     QueueText("cairn.queue.discard.failed", GroupSetting::Type::kBool, "false",
-              "A declared queue without a dead-letter topic discards its failed jobs.");
+              "A queue without a dead-letter topic discards its failed jobs.");
 // Nodes write it (groups/share/letter_author.h). It is not in kGroupSettings, so clients do not see
 // it.
 inline constexpr GroupSetting kDeadLetterAuthor =
@@ -86,7 +86,9 @@ std::vector<std::string> DeclaredTopics(const GroupSettings& settings);
 GroupSettings WithQueueDefaults(GroupSettings settings);
 // Without those that only nodes use.
 GroupSettings VisibleSettings(GroupSettings settings);
-bool DiscardsFailedJobs(const GroupSettings& settings);
+// The failed jobs that a queue drops instead of keeping them.
+enum class Discards : uint8_t { kNone, kOfKafkaWorkers, kAll };
+Discards DiscardsOf(const GroupSettings& settings);
 // True for a declared queue with a dead-letter topic that does not say whether it copies jobs.
 inline bool LacksCopySetting(const GroupSettings& settings) {
   return !TextOf(settings, kQueueTopics).empty() && !TextOf(settings, kDeadLetterTopic).empty() &&
