@@ -58,7 +58,9 @@ add_custom_target(cairn_docs ALL DEPENDS ${docs_dir}/cairn.1)
 include(GNUInstallDirs)
 install(TARGETS cairn RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 # A server has no compiler, and its own C++ runtime may be older.
-set_target_properties(cairn PROPERTIES INSTALL_RPATH $ORIGIN/../lib/cairn)
+# The build has that path from the start. Otherwise CMake pads the build's RUNPATH with a colon, and the loader takes the
+# empty entry for the working directory.
+set_target_properties(cairn PROPERTIES INSTALL_RPATH "${CMAKE_BUILD_RPATH}" BUILD_WITH_INSTALL_RPATH ON)
 foreach(name IN LISTS CAIRN_RUNTIME_LIBRARIES)
   cairn_find_gcc_file(library ${name})
   install(FILES ${library} DESTINATION lib/cairn RENAME ${name})

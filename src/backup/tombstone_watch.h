@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <optional>
 
 #include "env/clock.h"
 #include "log/stored_batch.h"
@@ -25,7 +24,8 @@ class TombstoneWatch {
 
   // Takes each batch of the pass, in order.
   void Note(const log::StoredBatch& batch) {
-    const bool is_first = !first_deletions_before_;
+    const bool is_first = !has_begun_;
+    has_begun_ = true;
     if (is_first) first_deletions_before_ = batch.deletions_before;
     if (batch.removed_before == 0 && !batch.is_thinned()) return;
     const uint64_t gap_end = batch.is_thinned() ? batch.end_offset() : batch.base_offset;
@@ -34,7 +34,7 @@ class TombstoneWatch {
     if (is_first || gap_end <= clean_ || gap_start >= batch.deletions_before) return;
     // A node that has just started reports its high watermark, so an unchanged value proves nothing
     // once the pass has outlasted the retention.
-    const bool moved = std::min(gap_end, batch.deletions_before) > *first_deletions_before_;
+    const bool moved = std::min(gap_end, batch.deletions_before) > first_deletions_before_;
     const int64_t elapsed_ms = (clock_.MonotonicNs() - began_ns_) / 1'000'000;
     missed_ = missed_ || moved || elapsed_ms >= safe_ms_;
   }
@@ -47,7 +47,8 @@ class TombstoneWatch {
   const int64_t safe_ms_;
   const uint64_t clean_;
   const int64_t began_ns_;
-  std::optional<uint64_t> first_deletions_before_;
+  bool has_begun_ = false;
+  uint64_t first_deletions_before_ = 0;
   uint64_t gaps_end_;
   bool missed_ = false;
 };

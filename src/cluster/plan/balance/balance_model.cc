@@ -47,12 +47,12 @@ BalanceModel::BalanceModel(const Metadata& metadata, const Observed& observed) {
       const uint64_t* const bytes = SeekGroup(observed.log_bytes, next_size, topic.group(i));
       const uint64_t* const peak = SeekGroup(observed.peak_bytes, next_peak, topic.group(i));
       const size_t index = partitions.size();
-      partitions.push_back({.group = topic.group(i),
-                            .topic = topic_starts.size() - 1,
-                            .bytes = bytes == nullptr ? 0 : *bytes,
-                            .weight = std::max(peak == nullptr ? 0 : *peak, kMinReplicaWeight)});
+      Partition& partition = partitions.emplace_back();
+      partition.group = topic.group(i);
+      partition.topic = topic_starts.size() - 1;
+      partition.bytes = bytes == nullptr ? 0 : *bytes;
+      partition.weight = std::max(peak == nullptr ? 0 : *peak, kMinReplicaWeight);
 
-      Partition& partition = partitions.back();
       for (const NodeId id : replicas) {
         const auto active = indexes.find(id);
         if (active == indexes.end()) continue;
