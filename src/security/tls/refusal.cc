@@ -1,6 +1,7 @@
 #include "security/tls/refusal.h"
 
 #include "base/strings.h"
+#include "security/tls/chain_revocation.h"
 #include "security/tls/openssl.h"
 #include "security/tls/trust_anchors.h"
 
@@ -34,15 +35,23 @@ std::string WhyRefused(X509_STORE_CTX* check) {
       if (X509_STORE_CTX_get_error_depth(check) == 0) return X509_verify_cert_error_string(error);
       return base::StrCat("the certificate of its CA \"",
                           NameOf(X509_get_subject_name(certificate)), "\" has expired");
+    case X509_V_ERR_CERT_REVOKED:
+      if (X509_STORE_CTX_get_error_depth(check) == 0) return X509_verify_cert_error_string(error);
+      return base::StrCat("the certificate of its CA \"",
+                          NameOf(X509_get_subject_name(certificate)), "\" is revoked");
     default:
       return X509_verify_cert_error_string(error);
   }
 }
 
+bool PassesOwnChecks(X509_STORE_CTX* check) {
+  return CheckAnchorTime(check) && CheckChainIsNotRevoked(check);
+}
+
 int NoteRefusal(int accepted, X509_STORE_CTX* check) {
   // The peer's own certificate is the last one that OpenSSL reports.
   const bool is_verified = accepted == 1 && X509_STORE_CTX_get_error_depth(check) == 0;
-  if (is_verified && !CheckAnchorTime(check)) accepted = 0;
+  if (is_verified && !PassesOwnChecks(check)) accepted = 0;
   if (accepted == 1) return 1;
 
   const auto* ssl =

@@ -19,8 +19,11 @@ struct Refusal {
 // Of a check that has failed.
 std::string WhyRefused(X509_STORE_CTX* check);
 
-// For SSL_CTX_set_verify: leaves the verdict as it is, and notes the refusal for a handshake that
-// asked for it.
+// What OpenSSL omits for a chain that it has verified. Sets the error of `check` if it fails.
+bool PassesOwnChecks(X509_STORE_CTX* check);
+
+// For SSL_CTX_set_verify: adds PassesOwnChecks, and notes the refusal for a handshake that asked
+// for it.
 int NoteRefusal(int accepted, X509_STORE_CTX* check);
 // `refusal` outlives `ssl`, or the next call.
 void NoteRefusalsIn(SSL* ssl, Refusal* refusal);

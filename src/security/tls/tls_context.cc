@@ -4,13 +4,16 @@
 #include <openssl/pem.h>
 #include <openssl/x509_vfy.h>
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/text_file.h"
 #include "security/identity_error.h"
+#include "security/tls/chain_revocation.h"
 #include "security/tls/openssl.h"
 #include "security/tls/refusal.h"
 #include "security/tls/trust_anchors.h"
@@ -147,7 +150,7 @@ absl::StatusOr<PeerCertificate> TlsContext::CheckPeer(std::string_view pem) cons
     return IdentityError(base::StrCat("the certificate cannot be checked: ", TakeOpensslError()));
   }
   X509_VERIFY_PARAM_set_depth(X509_STORE_CTX_get0_param(check.get()), kMaxChainDepth);
-  if (X509_verify_cert(check.get()) != 1 || !CheckAnchorTime(check.get())) {
+  if (X509_verify_cert(check.get()) != 1 || !PassesOwnChecks(check.get())) {
     return IdentityError(base::StrCat("the certificate is not accepted: ", WhyRefused(check.get())),
                          CommonNameOf(X509_get_subject_name(leaf.get())));
   }
@@ -220,21 +223,32 @@ absl::Status TlsContext::TrustAuthorities(const std::string& file, const std::st
 absl::Status TlsContext::UseRevocations(const std::string& file, const std::string& pem) {
   const BioPtr bio = BioOf(pem);
   X509_STORE* store = SSL_CTX_get_cert_store(context_);
-  int count = 0;
+  std::vector<RevocationListPtr> lists;
   const bool read = ReadEach(bio.get(), [&] {
-    X509_CRL* one = PEM_read_bio_X509_CRL(bio.get(), nullptr, nullptr, nullptr);
+    X509_CRL* const one = PEM_read_bio_X509_CRL(bio.get(), nullptr, nullptr, nullptr);
     if (one == nullptr) return false;
-    ++count;
-    const bool added = X509_STORE_add_crl(store, one) == 1;
-    X509_CRL_free(one);
-    return added;
+    lists.emplace_back(one);
+    return IsDeltaList(one) || X509_STORE_add_crl(store, one) == 1;
   });
-  if (count == 0 || !read) {
+  if (lists.empty() || !read) {
     return Refuse(file,
-                  count == 0
+                  lists.empty()
                       ? base::StrCat("holds no revocation list in PEM form: ", WhyNoPem(pem, "CRL"))
                       : base::StrCat("cannot be read completely: ", TakeOpensslError()));
   }
+
+  for (const RevocationListPtr& list : lists) {
+    const X509_NAME* const issuer = X509_CRL_get_issuer(list.get());
+    const auto is_full_list = [issuer](const RevocationListPtr& other) {
+      return !IsDeltaList(other.get()) &&
+             X509_NAME_cmp(X509_CRL_get_issuer(other.get()), issuer) == 0;
+    };
+    if (std::ranges::any_of(lists, is_full_list)) continue;
+    return Refuse(file, base::StrCat("has only a delta list of the CA \"", NameOf(issuer),
+                                     "\"; add its full revocation list"));
+  }
+
+  KeepRevocationLists(store, std::move(lists));
   X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
   revocation_lists_ = RevocationListsOf(store);
   return absl::OkStatus();
