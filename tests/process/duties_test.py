@@ -118,6 +118,11 @@ class LeftoversTest(unittest.TestCase):
         self.assertFalse(leftover.exists())
         self.assertEqual(self.cluster.run("consume", topic, "--linearizable"), records)
 
+    def test_a_directory_that_cannot_be_checked_whole_is_not_called_intact(self):
+        done = subprocess.run([CAIRN, "log", "verify", self.node.data], capture_output=True, text=True, check=False)
+        self.assertEqual((done.returncode, done.stdout), (1, ""))
+        self.assertIn("cannot check for missing files", done.stderr)
+
     def test_an_interrupted_roll_is_no_damage_but_an_emptied_segment_is(self):
         self.cluster.run("topic", "create", "orders")
         self.cluster.run("produce", "orders", stdin="order\n" * 10)

@@ -232,7 +232,8 @@ class ClientsTest(LabCase):
 
     def test_a_mistyped_or_empty_subject_is_noticed(self):
         done = self.cairn.attempt("schema", "check", "mistyped", "-", stdin=avro(1))
-        self.assertEqual((done.returncode, "mistyped does not exist" in done.stderr), (0, True))
+        self.assertEqual((done.returncode, "mistyped does not exist" in done.stderr), (1, True))
+        self.cairn.run("schema", "check", "first", "-", "--allow-new", stdin=avro(1))
         for words in (("compatibility", "", "--set", "NONE"), ("mode", "", "--set", "READONLY")):
             self.assertEqual(self.cairn.attempt("schema", *words).returncode, 2)
 

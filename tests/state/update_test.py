@@ -178,7 +178,9 @@ class UpdateTest(InitClusterTest):
 
         config = prod / "node-1/cairn.yaml"
         config.write_text(config.read_text().replace('/data"', '/disk"'))
-        self.assertIn("that its new cairn.yaml lacks: rack", self.update(prod, status=1))
+        self.assertIn("that its new cairn.yaml lacks: rack", self.update(prod, *deploy, status=1))
+        self.assertEqual((machine / "cairn.yaml").read_text(), before)
+        self.assertIn("copy cairn.yaml", self.update(prod, "--drop-settings", status=1))
 
         for line, cause in (
             (before.replace('/disk"', '/data"'), "would start without its records"),

@@ -41,8 +41,8 @@ void AddFileFindings(Admin& admin, const NodeInfo& node, AuthorizationCheck& aut
   const std::string about = base::StrCat("node ", node.id, " (", node.name, "): ");
   const absl::StatusOr<FileFindings> findings = ReadFileFindings(admin, node.id);
   if (!findings.ok()) {
-    health.warnings.push_back(
-        base::StrCat(about, "its files were not checked: ", findings.status().message()));
+    health.problems.push_back(
+        base::StrCat(about, "its files cannot be checked: ", findings.status().message()));
     return;
   }
 

@@ -40,10 +40,16 @@ struct UpdateFlags {
   bool rotates_password = false;
 
   std::string deploy_command;
+  bool drops_settings = false;
   bool is_offline = false;
   double timeout_s = 120;
   OutputFormat output = OutputFormat::kText;
 
+  DeployOptions deployment() const {
+    return {.command = deploy_command,
+            .timeout = absl::Seconds(timeout_s),
+            .drops_settings = drops_settings};
+  }
   // A node that misses an earlier step would be cut off by these.
   bool needs_deployed_cluster() const {
     return rotates_gossip_key || (ca_step && ca_step != RotationStep::kTrust);
@@ -111,9 +117,7 @@ class ClusterUpdate {
     CAIRN_RETURN_IF_ERROR(UpdateNodeFiles(directory_, result_));
     // Files that lack a part, such as the list of a new CA, could lock nodes out.
     if (flags_.is_offline || !result_.is_complete()) return absl::OkStatus();
-    return DeployDirectory(
-        directory_, {.command = flags_.deploy_command, .timeout = absl::Seconds(flags_.timeout_s)},
-        result_);
+    return DeployDirectory(directory_, flags_.deployment(), result_);
   }
 
   absl::Status CheckGossipKeys() {
@@ -127,7 +131,7 @@ class ClusterUpdate {
   absl::Status ChangeCredentials() {
     // With a new password, no node can be compared before it has the files.
     if (flags_.rotates_password && !flags_.is_offline)
-      CAIRN_RETURN_IF_ERROR(CheckNothingIsLost(directory_));
+      CAIRN_RETURN_IF_ERROR(CheckNothingIsLost(directory_, flags_.deployment()));
     // This comes first, while the nodes accept the directory's password and CAs.
     if (flags_.rotates_gossip_key) {
       CAIRN_ASSIGN_OR_RETURN(Admin admin, AdminOfNode(directory_, directory_.nodes().front()));
@@ -254,6 +258,8 @@ void AddClusterUpdateCommand(CLI::App& cluster, Chosen& chosen) {
                    "Take those steps with this shell command. Its arguments are a node's "
                    "directory, its host, and `copy` or `restart`, which also copies")
       ->type_name("COMMAND");
+  command->add_flag("--drop-settings", flags->drops_settings,
+                    "Deploy a cairn.yaml even if it lacks settings that its node runs with");
   command->add_flag("--offline", flags->is_offline, "Only update the files")
       ->excludes("--rotate-gossip-key");
   AcceptUnits(command->add_option("--timeout", flags->timeout_s, "Limit of each wait for a node"),

@@ -81,9 +81,9 @@ void Print(const VerifyResult& result, OutputFormat output) {
 }
 
 // Intact logs say nothing about the files that are missing. A dry run of the recovery finds those.
-void VerifyRecovery(env::FileSystem& fs, const std::string& path, VerifyResult& result) {
+absl::Status VerifyRecovery(env::FileSystem& fs, const std::string& path, VerifyResult& result) {
   const auto has = [&](std::string_view name) { return fs.Stat(env::JoinPath(path, name)).ok(); };
-  if (!has("cairn.json") && !has("raft")) return;
+  if (!has("cairn.json") && !has("raft")) return absl::OkStatus();
   const auto plan = RecoverLocally({.data_dir = path, .dry_run = true});
   if (plan.ok()) {
     for (const std::string& what : plan->damaged)
@@ -91,8 +91,11 @@ void VerifyRecovery(env::FileSystem& fs, const std::string& path, VerifyResult& 
   } else if (absl::IsDataLoss(plan.status()) || absl::IsNotFound(plan.status())) {
     result.findings.push_back({.file = path, .what = std::string(plan.status().message())});
   } else {
-    std::cerr << "warning: could not check for missing files: " << plan.status().message() << '\n';
+    return {plan.status().code(),
+            base::StrCat("cannot check for missing files: ", plan.status().message(),
+                         "; for a running node, use `cairn topic verify`")};
   }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<bool> Verify(const LogFlags& flags) {
@@ -122,7 +125,7 @@ absl::StatusOr<bool> Verify(const LogFlags& flags) {
       CAIRN_RETURN_IF_ERROR(VerifyLog(*fs, stored, journal, result, show));
     }
   }
-  if (result.findings.empty()) VerifyRecovery(*fs, flags.path, result);
+  if (result.findings.empty()) CAIRN_RETURN_IF_ERROR(VerifyRecovery(*fs, flags.path, result));
   Print(result, flags.output);
   return result.findings.empty();
 }

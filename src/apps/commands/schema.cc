@@ -39,6 +39,7 @@ struct SchemaFlags {
   std::vector<std::string> references;
   std::string value;  // of a setting
   SchemaImportOptions import;
+  bool allows_new = false;
   bool deleted = false;
   bool permanent = false;
   bool normalize = false;
@@ -196,9 +197,11 @@ absl::Status CheckSchemaFile(RegistryClient& registry, const SchemaFlags& flags)
   const absl::Status listed = registry.Send("GET", flags.SubjectPath() + "/versions").status();
   if (!absl::IsNotFound(listed)) CAIRN_RETURN_IF_ERROR(listed);
   if (verdict.is_object()) verdict["subject_exists"] = listed.ok();
-  if (!listed.ok()) {
-    std::cerr << "warning: the subject " << base::Printable(flags.subject)
-              << " does not exist, so the schema was compared with nothing\n";
+  if (is_compatible && !listed.ok() && !flags.allows_new) {
+    return absl::NotFoundError(base::StrCat(
+        "the subject ", base::Printable(flags.subject),
+        " does not exist, so there is nothing to compare with; correct its name, or pass "
+        "--allow-new for a first version"));
   }
   flags.Print(verdict, is_compatible ? "compatible\n" : "");
   std::string why = "incompatible";
@@ -241,13 +244,10 @@ absl::Status ImportSchemaRegistry(RegistryClient& registry, const SchemaFlags& f
   CAIRN_ASSIGN_OR_RETURN(const SchemaImportResult result, ImportSchemas(options, registry));
   CommandResult outcome;
   outcome.AddMissing(result.findings);
-  for (const std::string& warning : result.warnings)
-    std::cerr << "warning: " << OneLine(warning) << '\n';
-  flags.Print(outcome.AddedTo(SchemaJson{{"versions", result.versions},
-                                         {"findings", result.findings},
-                                         {"warnings", result.warnings}}),
-              base::StrCat(outcome.Text("NOT IMPORTED"), "imported ", WithCommas(result.versions),
-                           result.versions == 1 ? " version\n" : " versions\n"));
+  flags.Print(
+      outcome.AddedTo(SchemaJson{{"versions", result.versions}, {"findings", result.findings}}),
+      base::StrCat(outcome.Text("NOT IMPORTED"), "imported ", WithCommas(result.versions),
+                   result.versions == 1 ? " version\n" : " versions\n"));
   return outcome.ToStatus("the import is incomplete");
 }
 
@@ -370,6 +370,7 @@ void AddSchemaCommand(CLI::App& app, Chosen& chosen) {
   }
   create->add_flag("--normalize", flags->normalize, "Store the normalized form of the schema");
   add_version(check, "Compare with this version. By default, as a registration would");
+  check->add_flag("--allow-new", flags->allows_new, "Accept a subject that does not exist yet");
 
   CLI::App* const remove = add(
       "delete", "Soft-delete a subject or a version. Its IDs stay readable", DeleteSchemaVersions);

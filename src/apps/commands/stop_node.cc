@@ -58,9 +58,8 @@ std::vector<std::string> FindRestartErrors(Admin& admin, const ClusterInfo& clus
   if (info == cluster.nodes.end() || !info->reachable) return {};
   const absl::StatusOr<FileFindings> findings = ReadFileFindings(admin, node);
   if (findings.ok()) return findings->restart_errors;
-  std::cerr << "warning: the node's files were not checked: " << findings.status().message()
-            << '\n';
-  return {};
+  return {
+      base::StrCat("it is unknown whether it could start again: ", findings.status().message())};
 }
 
 // Fails while the node has to stay, so that scripts can wait for it.

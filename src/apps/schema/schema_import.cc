@@ -47,7 +47,7 @@ absl::StatusOr<SchemaImportResult> ImportSchemas(const SchemaImportOptions& opti
   for (const auto& [subject, why] : bundle.left_out)
     result.findings.push_back(base::StrCat(subject, ": ", why));
   for (const auto& [subject, why] : bundle.ignored_settings)
-    result.warnings.push_back(base::StrCat(subject.empty() ? "the registry" : subject, ": ", why));
+    result.findings.push_back(base::StrCat(subject.empty() ? "the registry" : subject, ": ", why));
   return result;
 }
 

@@ -19,7 +19,6 @@ struct SchemaImportOptions {
 struct SchemaImportResult {
   size_t versions = 0;                // that this cluster now has
   std::vector<std::string> findings;  // what was not imported
-  std::vector<std::string> warnings;
 };
 
 // A source that rejects the request is offered the target's client certificate. The import can be

@@ -47,8 +47,6 @@ class Deployment {
     // Files that one node must not get are outdated for all.
     bool may_deploy = FindProofOfOutdatedFiles() == nullptr;
     for (Target& target : targets_) {
-      if (!target.state.warning.empty())
-        std::cerr << "warning: " << Describe(*target.node) << ": " << target.state.warning << '\n';
       const bool was_silent = target.state.kind == Kind::kSilent;
       const bool is_skipped = target.state.kind == Kind::kUnverified;
       absl::Status deployed;
@@ -110,6 +108,15 @@ class Deployment {
     }
   }
 
+  void KeepSettings(const DefinedNode& node, DeployedState& state) const {
+    if (state.dropped_settings.empty()) return;
+    state.kind = Kind::kBlocked;
+    state.would_lose = true;
+    state.step = base::StrCat(
+        "it runs with settings that its new cairn.yaml lacks: ", state.dropped_settings,
+        "; add them to ", directory_.PathOf(node.File("cairn.yaml")), ", or pass --drop-settings");
+  }
+
   absl::Status InspectAll() {
     std::vector<std::future<absl::StatusOr<DeployedState>>> answers;
     for (const DefinedNode& node : directory_.nodes()) {
@@ -119,6 +126,7 @@ class Deployment {
     targets_.clear();
     for (size_t i = 0; i < answers.size(); ++i) {
       CAIRN_ASSIGN_OR_RETURN(DeployedState state, answers[i].get());
+      if (!options_.drops_settings) KeepSettings(directory_.nodes()[i], state);
       targets_.push_back({.node = &directory_.nodes()[i], .state = std::move(state)});
     }
 
@@ -288,8 +296,7 @@ class Deployment {
 
 }  // namespace
 
-absl::Status CheckNothingIsLost(ClusterDirectory& directory) {
-  const DeployOptions options;
+absl::Status CheckNothingIsLost(ClusterDirectory& directory, const DeployOptions& options) {
   CommandResult unused;
   return Deployment(directory, options, unused).CheckNothingIsLost();
 }

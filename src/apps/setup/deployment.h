@@ -11,8 +11,9 @@
 namespace cairn::apps {
 
 struct DeployOptions {
-  std::string command;     // copies a node's files and restarts it; "": the operator does
-  absl::Duration timeout;  // of each wait
+  std::string command;          // copies a node's files and restarts it; "": the operator does
+  absl::Duration timeout;       // of each wait
+  bool drops_settings = false;  // A node's new cairn.yaml may lack settings that it runs with.
 };
 
 // Handles one node at a time, and waits until it uses its files. After a failure it restarts no
@@ -22,8 +23,8 @@ struct DeployOptions {
 absl::Status DeployDirectory(ClusterDirectory& directory, const DeployOptions& options,
                              CommandResult& result);
 
-// Errors: FAILED_PRECONDITION if the files would cost a running node its records or a revocation,
-// or none of the running nodes can be verified.
-absl::Status CheckNothingIsLost(ClusterDirectory& directory);
+// Errors: FAILED_PRECONDITION if the files would cost a running node its records, a setting or
+// a revocation, or none of the running nodes can be verified.
+absl::Status CheckNothingIsLost(ClusterDirectory& directory, const DeployOptions& options);
 
 }  // namespace cairn::apps

@@ -116,7 +116,7 @@ absl::StatusOr<std::string> FindLoss(const ClusterDirectory& directory, const De
                       "number to its revoked.txt");
 }
 
-std::string WarnOfOwnSettings(const DefinedNode& node, const nlohmann::json& diagnostics) {
+std::string FindDroppedSettings(const DefinedNode& node, const nlohmann::json& diagnostics) {
   const server::ServerConfig defaults;
   std::vector<std::string> lacking;
   for (const server::ConfigKey& key : server::ConfigKeys()) {
@@ -126,8 +126,7 @@ std::string WarnOfOwnSettings(const DefinedNode& node, const nlohmann::json& dia
                                key.show(node.config) == key.show(defaults);
     if (is_only_there && !name.starts_with("bootstrap")) lacking.push_back(name);
   }
-  if (lacking.empty()) return "";
-  return "it runs with settings that its new cairn.yaml lacks: " + base::JoinItems(lacking, ", ");
+  return base::JoinItems(lacking, ", ");
 }
 
 absl::StatusOr<DeployedState> CompareWithDiagnostics(const ClusterDirectory& directory,
@@ -154,7 +153,8 @@ absl::StatusOr<DeployedState> CompareWithDiagnostics(const ClusterDirectory& dir
         .step = base::StrCat("copy ", base::JoinItems(files, ", "), " to ", node.installed,
                              needs_restart ? ", and restart it" : ""),
         .has_new_key = files.contains("node-key.pem"),
-        .warning = files.contains("cairn.yaml") ? WarnOfOwnSettings(node, diagnostics) : ""};
+        .dropped_settings =
+            files.contains("cairn.yaml") ? FindDroppedSettings(node, diagnostics) : ""};
   }
 
   if (const std::string error = TextAt(report, "/restart_error"); !error.empty()) {

@@ -24,8 +24,8 @@ struct DeployedState {
   std::string step = {};     // what is left to do, for the operator
   bool has_new_key = false;  // its old certificate may be revoked
   bool would_lose = false;   // blocked, because the files would cost it data or revocations
-  std::string warning = {};  // about its own settings that the files would remove
-  bool is_verified = false;  // it has reported its files
+  std::string dropped_settings = {};  // those that it runs with, and that the files lack
+  bool is_verified = false;           // it has reported its files
   bool accepts_login = false;
   bool is_member = false;  // by its own report
 };
