@@ -125,7 +125,7 @@ void AddClientFlags(CLI::App& command, ClientFlags& flags, const char* user_flag
       ->type_name("COMMAND")
       ->excludes(token_file);
   AcceptUnits(command.add_option("--timeout", flags.timeout_s, "Request timeout"),
-              base::unit::kSeconds, {.fraction = true})
+              base::unit::kSeconds)
       ->type_name("SECONDS")
       ->check(CLI::Range(0.001, 86'400.0))
       ->capture_default_str();

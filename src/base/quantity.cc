@@ -38,40 +38,26 @@ class QuantityReader {
   QuantityReader(std::string_view text, const QuantityUnit& unit)
       : text_(Trim(text)), rest_(text_), unit_(unit) {}
 
-  absl::StatusOr<Quantity> Read(ReleasedForms released) {
+  absl::StatusOr<long double> Read() {
     if (text_.contains(',')) {
       return Ambiguous("a comma may separate thousands or decimals; write 1500 or 1.5");
     }
-    per_second_ = counts_bytes() && (rest_.ends_with("/s") || rest_.ends_with("/S"));
-    if (per_second_) rest_ = Trim(rest_.substr(0, rest_.size() - 2));
-    if (per_second_ && unit_.kind == Kind::kSize)
-      ambiguity_ = "this is a size, not a rate; remove /s";
+    if (counts_bytes() && (rest_.ends_with("/s") || rest_.ends_with("/S"))) {
+      if (unit_.kind == Kind::kSize) return Ambiguous("this is a size, not a rate; remove /s");
+      rest_ = Trim(rest_.substr(0, rest_.size() - 2));
+    }
+
     const bool negative = rest_.starts_with('-');
     if (negative || rest_.starts_with('+')) rest_.remove_prefix(1);
     CAIRN_ASSIGN_OR_RETURN(const long double amount, TakeAmount());
     if (!std::isfinite(amount)) return Malformed();
-
-    Quantity quantity{.value = negative && amount > 0 ? -amount : amount};
-    if (ambiguity_.empty()) return quantity;
-    if (!IsOneOf(released)) return Ambiguous(ambiguity_);
-    const bool is_large = amount >= 1000 && amount < static_cast<long double>(INT64_MAX);
-    const std::string shown = is_large ? StrCat(static_cast<int64_t>(quantity.value))
-                                       : StrCat(static_cast<double>(quantity.value));
-    quantity.warning = StrCat(Ambiguous(ambiguity_).message(), ". It is read as ", shown,
-                              unit_.kind == Kind::kNumber ? "" : StrCat(" ", unit_.name));
-    return quantity;
+    return negative && amount > 0 ? -amount : amount;
   }
 
  private:
   using Kind = QuantityUnit::Kind;
 
   bool counts_bytes() const { return unit_.kind == Kind::kSize || unit_.kind == Kind::kRate; }
-
-  bool IsOneOf(ReleasedForms forms) const {
-    if (per_second_ && !forms.per_second) return false;
-    if (has_fraction_) return has_suffix_ ? forms.fraction_with_unit : forms.fraction;
-    return !has_suffix_ || forms.whole_with_unit;
-  }
 
   absl::Status Ambiguous(std::string_view why) const {
     return absl::InvalidArgumentError(StrCat("\"", Printable(text_), "\" is ambiguous: ", why));
@@ -90,15 +76,14 @@ class QuantityReader {
     return Trim(taken);
   }
 
-  void NoteFraction(std::string_view number) {
+  absl::Status CheckFraction(std::string_view number) const {
     const size_t dot = number.find('.');
-    if (dot == std::string_view::npos) return;
-    has_fraction_ = true;
-    if (dot >= 1 && dot <= 3 && number[0] != '0' && number.size() == dot + 4 &&
-        number.find_first_not_of(kNumberCharacters) == std::string_view::npos) {
-      ambiguity_ =
-          "the dot may separate thousands or decimals; omit it, or write more or fewer decimals";
-    }
+    const bool may_be_thousands =
+        dot >= 1 && dot <= 3 && number[0] != '0' && number.size() == dot + 4 &&
+        number.find_first_not_of(kNumberCharacters) == std::string_view::npos;
+    if (!may_be_thousands) return absl::OkStatus();
+    return Ambiguous(
+        "the dot may separate thousands or decimals; omit it, or write more or fewer decimals");
   }
 
   absl::StatusOr<long double> TakeAmount() {
@@ -108,11 +93,10 @@ class QuantityReader {
     char* end = nullptr;
     const long double plain = std::strtold(whole.c_str(), &end);
     if (end == whole.c_str() + whole.size()) {
-      NoteFraction(whole);
+      CAIRN_RETURN_IF_ERROR(CheckFraction(whole));
       return plain;
     }
     if (unit_.kind == Kind::kNumber) return Malformed();
-    has_suffix_ = true;
     long double sum = 0;
     while (!rest_.empty()) {
       CAIRN_ASSIGN_OR_RETURN(const long double term, TakeTerm());
@@ -128,7 +112,7 @@ class QuantityReader {
     const std::string_view number = TakeUntil(rest_.find_first_not_of(kNumberCharacters));
     const std::string_view suffix = TakeUntil(rest_.find_first_of(kNumberCharacters));
     if (number == "." || suffix.empty() || std::ranges::count(number, '.') > 1) return Malformed();
-    NoteFraction(number);
+    CAIRN_RETURN_IF_ERROR(CheckFraction(number));
     long double digits = 0;
     long double divisor = 1;
     for (size_t i = 0, dot = number.find('.'); i < number.size(); ++i) {
@@ -155,7 +139,7 @@ class QuantityReader {
     return Malformed();
   }
 
-  absl::StatusOr<int64_t> BytesOf(std::string_view suffix) {
+  absl::StatusOr<int64_t> BytesOf(std::string_view suffix) const {
     constexpr std::string_view kBitsOrBytes =
         "b may mean bits or bytes; write B for bytes, as in MB, or Mbit for a rate in bits";
     if (suffix == "m" || suffix == "g" || suffix == "t" || suffix == "p") {
@@ -175,18 +159,53 @@ class QuantityReader {
     if (!ending.empty() && ending != "b") return Malformed();
     // A size in lower case throughout, such as 20kb, does not use the case to mean bits.
     if (suffix.ends_with('b') && (unit_.kind == Kind::kRate || suffix != name))
-      ambiguity_ = kBitsOrBytes;
+      return Ambiguous(kBitsOrBytes);
     return bytes;
   }
 
   const std::string_view text_;
   std::string_view rest_;
   const QuantityUnit unit_;
-  std::string_view ambiguity_;
-  bool per_second_ = false;
-  bool has_fraction_ = false;
-  bool has_suffix_ = false;
 };
+
+// The bare numbers in [least, end) are too small to be believed.
+struct DoubtfulRange {
+  QuantityUnit unit;
+  int64_t least;
+  int64_t end;
+  std::string_view symbol;        // of `unit`
+  std::string_view usual_symbol;  // of the unit that was probably meant
+};
+// Covers days, hours and minutes, and up to 41 days in seconds.
+constexpr int64_t kLeastBareMs = 3'600'000;
+// Covers gigabytes and megabytes.
+constexpr int64_t kLeastBareBytes = 1'000'000;
+
+std::optional<DoubtfulRange> DoubtfulRangeOf(std::string_view setting) {
+  std::string name(setting);
+  std::ranges::replace(name, '_', '.');
+  std::ranges::replace(name, '-', '.');
+
+  if (name.ends_with("retention.ms")) {
+    return DoubtfulRange{unit::kMilliseconds, 0, kLeastBareMs, "ms", "d"};
+  }
+  if (name.ends_with("retention.bytes")) {
+    return DoubtfulRange{unit::kBytes, 0, kLeastBareBytes, "B", "GB"};
+  }
+  // Its default is 0.
+  if (name == "min.compaction.lag.ms") {
+    return DoubtfulRange{unit::kMilliseconds, 1, kLeastBareMs, "ms", "d"};
+  }
+  return std::nullopt;
+}
+
+std::optional<int64_t> DoubtfulNumber(const std::optional<DoubtfulRange>& range,
+                                      std::string_view text) {
+  if (!range) return std::nullopt;
+  const auto bare = ParseWholeQuantity(text, unit::kNumber);
+  if (!bare.ok() || *bare < range->least || *bare >= range->end) return std::nullopt;
+  return *bare;
+}
 
 }  // namespace
 
@@ -198,24 +217,47 @@ std::optional<QuantityUnit> UnitOfSetting(std::string_view name) {
   return std::nullopt;
 }
 
-absl::StatusOr<Quantity> ParseQuantity(std::string_view text, const QuantityUnit& unit,
-                                       ReleasedForms released) {
-  return QuantityReader(text, unit).Read(released);
+absl::StatusOr<long double> ParseQuantity(std::string_view text, const QuantityUnit& unit) {
+  return QuantityReader(text, unit).Read();
 }
 
-absl::Status CheckWhole(std::string_view text, const Quantity& quantity, const QuantityUnit& unit) {
-  if (quantity.value == std::floor(quantity.value)) return absl::OkStatus();
+absl::Status CheckWhole(std::string_view text, long double value, const QuantityUnit& unit) {
+  if (value == std::floor(value)) return absl::OkStatus();
   return absl::InvalidArgumentError(
       StrCat("\"", Printable(text), "\" is not a whole number of ", unit.name));
 }
 
 absl::StatusOr<int64_t> ParseWholeQuantity(std::string_view text, const QuantityUnit& unit) {
-  CAIRN_ASSIGN_OR_RETURN(const Quantity quantity, ParseQuantity(text, unit));
-  CAIRN_RETURN_IF_ERROR(CheckWhole(text, quantity, unit));
-  if (std::fabs(quantity.value) > static_cast<long double>(INT64_MAX)) {
+  CAIRN_ASSIGN_OR_RETURN(const long double value, ParseQuantity(text, unit));
+  CAIRN_RETURN_IF_ERROR(CheckWhole(text, value, unit));
+  if (std::fabs(value) > static_cast<long double>(INT64_MAX)) {
     return absl::InvalidArgumentError(StrCat("\"", Printable(text), "\" is too large"));
   }
-  return static_cast<int64_t>(quantity.value);
+  return static_cast<int64_t>(value);
+}
+
+absl::Status CheckUnitIsGiven(std::string_view name, std::string_view text) {
+  const std::optional<DoubtfulRange> range = DoubtfulRangeOf(name);
+  const std::optional<int64_t> number = DoubtfulNumber(range, text);
+  if (!range || !number) return absl::OkStatus();
+
+  if (*number == 0) {
+    return absl::InvalidArgumentError(
+        StrCat("0 does not mean \"no limit\", but keeps nothing; write 0", range->symbol,
+               " if you mean that"));
+  }
+  // Nobody means a thousand days or more.
+  const bool may_be_seconds = range->symbol == "ms" && *number >= 1000;
+  return absl::InvalidArgumentError(
+      StrCat(*number, " needs a unit, because data would be deleted after only ", *number, " ",
+             range->unit.name, "; write ", *number, may_be_seconds ? "s" : range->usual_symbol,
+             ", for example, or ", *number, range->symbol, " if you mean that"));
+}
+
+std::string WithRequiredUnit(std::string_view name, std::string_view text) {
+  const std::optional<DoubtfulRange> range = DoubtfulRangeOf(name);
+  const std::optional<int64_t> number = DoubtfulNumber(range, text);
+  return range && number ? StrCat(*number, range->symbol) : std::string(text);
 }
 
 }  // namespace cairn::base

@@ -35,28 +35,22 @@ inline constexpr QuantityUnit kDays{QuantityUnit::Kind::kDuration, 24 * kHours.s
 // The unit with which the name of a setting ends, as in grace_ms or retention.bytes.
 std::optional<QuantityUnit> UnitOfSetting(std::string_view name);
 
-// The forms that a release accepted for a setting. An ambiguous value in such a form keeps its
-// meaning, with a warning. A new setting has none.
-struct ReleasedForms {
-  bool whole_with_unit = false;     // 100Mb
-  bool per_second = false;          // 100Mb/s
-  bool fraction = false;            // 1.000
-  bool fraction_with_unit = false;  // 1.000s
-};
+// The result is exact for every 64-bit integer. Errors: INVALID_ARGUMENT that quotes the text and
+// names the cause, also for a text that has two plausible meanings.
+absl::StatusOr<long double> ParseQuantity(std::string_view text, const QuantityUnit& unit);
 
-struct Quantity {
-  long double value = 0;     // exact for every 64-bit integer
-  std::string warning = {};  // "": the text is not ambiguous
-};
-
-// Errors: INVALID_ARGUMENT that quotes the text and names the cause.
-absl::StatusOr<Quantity> ParseQuantity(std::string_view text, const QuantityUnit& unit,
-                                       ReleasedForms released = {});
-
-// As ParseQuantity, for a new setting that is a whole number within 64 bits.
+// As ParseQuantity, for a whole number within 64 bits.
 absl::StatusOr<int64_t> ParseWholeQuantity(std::string_view text, const QuantityUnit& unit);
 
-// Errors: INVALID_ARGUMENT if the value of `text` has a fraction.
-absl::Status CheckWhole(std::string_view text, const Quantity& quantity, const QuantityUnit& unit);
+// Errors: INVALID_ARGUMENT if `value`, which was read from `text`, has a fraction.
+absl::Status CheckWhole(std::string_view text, long double value, const QuantityUnit& unit);
+
+// A small value of a retention setting deletes data, and without a unit it was probably meant as
+// days, seconds or gigabytes, or as "no limit". `name` is a flag, a Kafka config or a node setting.
+// Errors: INVALID_ARGUMENT with the ways to write the value, if `text` is such a number.
+absl::Status CheckUnitIsGiven(std::string_view name, std::string_view text);
+
+// `text`, with the setting's unit if CheckUnitIsGiven would reject it.
+std::string WithRequiredUnit(std::string_view name, std::string_view text);
 
 }  // namespace cairn::base

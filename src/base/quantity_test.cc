@@ -64,19 +64,31 @@ TEST(QuantityTest, NamesTheCauseOfARejection) {
   ExpectRejected(unit::kMilliseconds, "not a duration", {"1h30", "1y", "1GB"});
 }
 
-TEST(QuantityTest, AnAmbiguousValueOfAReleaseKeepsItsMeaningWithAWarning) {
-  const auto read = [](const char* text) {
-    return ParseQuantity(text, unit::kBytesPerSecond,
-                         {.whole_with_unit = true, .per_second = true, .fraction = true});
-  };
-  EXPECT_EQ(read("100Mb/s").value().value, 100'000'000);
-  EXPECT_THAT(read("100Mb/s").value().warning,
-              testing::ContainsRegex("bits or bytes.*100000000 bytes"));
-  EXPECT_EQ(read("1.000").value().value, 1);
-  EXPECT_THAT(read("1.000").value().warning, testing::HasSubstr("thousands"));
-  EXPECT_EQ(read("100MB/s").value().warning, "");
-  EXPECT_FALSE(read("1.5Gb/s").ok());
-  EXPECT_FALSE(read("1.000MB").ok());
+TEST(QuantityTest, ASmallRetentionRequiresItsUnit) {
+  for (const char* name :
+       {"--retention-ms", "retention.ms", "local.retention.ms", "delete.retention.ms",
+        "min.compaction.lag.ms", "default_retention_ms", "group_offsets_retention_ms"}) {
+    EXPECT_THAT(CheckUnitIsGiven(name, "30").ToString(), testing::ContainsRegex("30d.* 30ms"))
+        << name;
+    for (const char* bare : {" 030", "3e1", "0x1e", "604800", "3599999"}) {
+      EXPECT_FALSE(CheckUnitIsGiven(name, bare).ok()) << name << bare;
+      EXPECT_EQ(CheckUnitIsGiven(name, WithRequiredUnit(name, bare)), absl::OkStatus());
+    }
+    for (const char* clear : {"30ms", "0s", "-1", "3600000"}) {
+      EXPECT_EQ(CheckUnitIsGiven(name, clear), absl::OkStatus()) << name;
+      EXPECT_EQ(WithRequiredUnit(name, clear), clear);
+    }
+  }
+  EXPECT_THAT(CheckUnitIsGiven("retention.bytes", "10").ToString(), testing::HasSubstr("10GB"));
+  EXPECT_EQ(WithRequiredUnit("retention.bytes", "999999"), "999999B");
+  EXPECT_EQ(CheckUnitIsGiven("retention.bytes", "1000000"), absl::OkStatus());
+  EXPECT_EQ(CheckUnitIsGiven("retention_interval_ms", "50"), absl::OkStatus());
+}
+
+TEST(QuantityTest, ARetentionOfZeroIsNotTakenForNoLimit) {
+  EXPECT_THAT(CheckUnitIsGiven("retention.ms", "0").ToString(), testing::HasSubstr("no limit"));
+  EXPECT_THAT(CheckUnitIsGiven("retention.bytes", "0").ToString(), testing::HasSubstr("0B"));
+  EXPECT_EQ(CheckUnitIsGiven("min.compaction.lag.ms", "0"), absl::OkStatus());
 }
 
 }  // namespace

@@ -183,6 +183,7 @@ absl::Status SetConfigValue(ServerConfig& config, std::string_view name, std::st
 absl::Status ConfigKey::Set(ServerConfig& config, std::string_view text) const {
   if (const auto unit = base::UnitOfSetting(name)) {
     CAIRN_ASSIGN_OR_RETURN(const int64_t number, base::ParseWholeQuantity(text, *unit));
+    CAIRN_RETURN_IF_ERROR(base::CheckUnitIsGiven(name, text));
     return set(config, base::StrCat(number));
   }
   if (!is_path() || (text != "~" && !text.starts_with("~/"))) return set(config, text);

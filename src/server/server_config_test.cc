@@ -158,7 +158,7 @@ TEST(ServerConfigTest, ReadsListsNestedDefaultsAndSwitches) {
   const absl::Status status = ApplyConfigText(config,
                                               "start_join_addrs: [a:1, b:2]\n"
                                               "bootstrap: true\n"
-                                              "default_retention_ms: 60000\n"
+                                              "default_retention_ms: 60000ms\n"
                                               "log_level: debug\n",
                                               "f");
   ASSERT_TRUE(status.ok()) << status;
@@ -332,6 +332,8 @@ TEST(ServerConfigTest, SizesRatesAndDurationsMayHaveUnits) {
   EXPECT_EQ(config.compaction_memory_mib, 2048U);
   EXPECT_THAT(ApplyConfigText(config, "heartbeat_ms: 1.000", "f").ToString(),
               testing::HasSubstr("f:1: heartbeat_ms: \"1.000\" is ambiguous"));
+  EXPECT_THAT(ApplyConfigText(config, "default_retention_ms: 168", "f").ToString(),
+              testing::HasSubstr("f:1: default_retention_ms: 168 needs a unit"));
 }
 
 }  // namespace

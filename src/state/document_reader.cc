@@ -32,11 +32,14 @@ class DocumentReader {
 
   absl::StatusOr<Document> Read(const YamlNode& root) && {
     if (root.kind == Kind::kNull) return ErrorAtLine(1, "the document is empty");
-    std::vector<std::string_view> names = {"format", "topic_ids", "log_ends"};
+    std::vector<std::string_view> names = {"format", "partial", "topic_ids", "log_ends"};
     names.insert(names.begin(), kSectionNames.begin(), kSectionNames.end());
     // The format comes first, because a newer one may have other keys.
+    document_.format = kExportFormat;
     for (const YamlNode& item : root.items) {
-      if (FieldName(item) == "format" && Number(item, 1, INT32_MAX) != kDocumentFormat) {
+      if (FieldName(item) != "format") continue;
+      document_.format = Number(item, 1, INT32_MAX);
+      if (document_.format > kExportFormat) {
         Reject(item, "this format requires a newer release of cairn");
       }
     }
@@ -48,6 +51,7 @@ class DocumentReader {
     ReadSection(fields["quotas"], Kind::kList, state.quotas, &DocumentReader::Quota);
     ReadSection(fields["groups"], Kind::kMap, state.groups, &DocumentReader::Group);
     ReadSection(fields["offsets"], Kind::kMap, state.offsets, &DocumentReader::Offsets);
+    for (const YamlNode& item : Items(fields["partial"], Kind::kList)) Partial(item);
     for (const YamlNode& id : Items(fields["topic_ids"])) document_.topic_ids[id.key] = Text(id);
     for (const YamlNode& topic : Items(fields["log_ends"])) {
       for (const YamlNode& end : Items(&topic, Kind::kList)) {
@@ -147,6 +151,23 @@ class DocumentReader {
     }
   }
 
+  void Partial(const YamlNode& node) {
+    const auto* const name = std::ranges::find(kSectionNames, Text(node));
+    if (name == kSectionNames.end()) return Expected(node, "the name of a section");
+    document_.partial.insert(static_cast<Section>(name - kSectionNames.begin()));
+  }
+
+  void CheckUnit(const std::string& topic, const std::string& config, const YamlNode& node) {
+    // A list of one value counts as that value.
+    const std::string& text = node.items.size() == 1 ? node.items.front().text : node.text;
+    const absl::Status clear = base::CheckUnitIsGiven(config, text);
+    if (clear.ok()) return;
+
+    const std::string why = base::StrCat(config, ": ", clear.message());
+    if (document_.format != kSnapshotFormat) return Reject(node, why);
+    document_.bare_numbers.push_back({topic, config, ErrorAtLine(node.line, why)});
+  }
+
   const Configs::value_type& AddConfig(const YamlNode& node, Configs& configs) {
     std::vector<std::string> values;
     if (node.kind != Kind::kList) values.push_back(Text(node));
@@ -175,7 +196,9 @@ class DocumentReader {
     }
     for (const YamlNode& item : Items(fields["configs"])) {
       const auto& config = AddConfig(item, topic.configs);
-      if (validates_) Check(item, CheckTopic({.configs = {config}}));
+      if (!validates_) continue;
+      Check(item, CheckTopic({.configs = {config}}));
+      CheckUnit(node.key, config.first, item);
     }
     document_.lines[TopicSubject(node.key)] = node.line;
   }
@@ -240,7 +263,7 @@ class DocumentReader {
       const auto key = static_cast<cluster::QuotaKey>(i);
       const auto quantity = base::ParseQuantity(Text(*limit), UnitOfQuota(key));
       if (!quantity.ok()) return Check(*limit, quantity.status());
-      limits[key] = static_cast<double>(quantity->value);
+      limits[key] = static_cast<double>(*quantity);
       Check(*limit, Validate(cluster::SetQuota{.entity = entity, .limits = {{key, limits[key]}}}));
     }
     if (limits.empty()) Reject(node, "the quota has no limit");

@@ -14,7 +14,8 @@ std::string ErrorOf(std::string_view text) {
 }
 
 TEST(DocumentTest, WritesWhatItHasRead) {
-  const std::string text = R"(format: 1
+  const std::string text = R"(format: 2
+partial: [topics, offsets]
 topics:
   "no":
     partitions: 3
@@ -22,6 +23,7 @@ topics:
     configs:
       cleanup.policy: ""
       max_record_bytes: 5000000
+      retention.bytes: "0B"
       retention.ms: -1
 users:
   shop: {}
@@ -98,7 +100,7 @@ quotas:
 TEST(DocumentTest, NamesTheLineAndTheCauseOfAnError) {
   const std::pair<const char*, const char*> cases[] = {
       {"# nothing\n", "line 1: the document is empty"},
-      {"schemas: {}\nformat: 2\n", "line 2: this format requires a newer"},
+      {"schemas: {}\nformat: 3\n", "line 2: this format requires a newer"},
       {"topics:\n  a:\n    partition: 3\n", "line 3: unknown key partition"},
       {"topics:\n  a:\n  a:\n", "line 3: a appears twice"},
       {"topics:\n\ta: {}\n", "line 2: indent with spaces"},
@@ -106,6 +108,9 @@ TEST(DocumentTest, NamesTheLineAndTheCauseOfAnError) {
       {"topics:\n  - a\n", "line 1: topics must be a mapping"},
       {"topics:\n  a: {partitions: 1.5}\n", "line 2: partitions must be a whole number"},
       {"topics:\n  a:\n    configs:\n      retention.ms: 1M\n", "line 4: \"1M\" is ambiguous"},
+      {"topics:\n  a: {configs: {retention.ms: 30}}\n", "line 2: retention.ms: 30 needs a unit"},
+      {"format: 2\ntopics: {a: {configs: {retention.bytes: [9]}}}", "line 2: retention.bytes: 9"},
+      {"partial: [topic]\n", "line 1: this must be the name of a section"},
       {"quotas:\n- {user: a, connections: 1.000}\n", "line 2: \"1.000\" is ambiguous"},
       {"topics:\n  __groups: {}\n", "line 2: __groups is an internal topic"},
       {"topics: {}\nacls:\n", "line 2: acls has no value"},

@@ -45,11 +45,17 @@ std::string ConfigValue(const std::string& text) {
   return absl::SimpleAtoi(text, &number) && base::StrCat(number) == text ? text : Scalar(text);
 }
 
+Configs WithRequiredUnits(Configs configs) {
+  for (auto& [name, value] : configs) value = base::WithRequiredUnit(name, value);
+  return configs;
+}
+
 class DocumentWriter {
  public:
   std::string Write(const Document& document) && {
     const ClusterState& state = document.state;
-    Entry(0, "format", base::StrCat(kDocumentFormat));
+    Entry(0, "format", base::StrCat(document.format));
+    if (!document.partial.empty()) Entry(0, "partial", "[" + NamesOf(document.partial) + "]");
     Map("topics", state.topics, &DocumentWriter::Topic);
     Map("users", state.users, &DocumentWriter::User);
     if (state.acls) {
@@ -99,7 +105,7 @@ class DocumentWriter {
     if (topic.replication_factor > 0) {
       Entry(2, "replication_factor", base::StrCat(topic.replication_factor));
     }
-    if (!topic.configs.empty()) Values(2, "configs", topic.configs);
+    if (!topic.configs.empty()) Values(2, "configs", WithRequiredUnits(topic.configs));
   }
 
   void User(const std::string& name, const Verifiers& verifiers) {
@@ -179,6 +185,12 @@ class DocumentWriter {
 };
 
 }  // namespace
+
+std::string NamesOf(const Sections& sections) {
+  return absl::StrJoin(sections, ", ", [](std::string* text, Section section) {
+    text->append(kSectionNames.at(static_cast<size_t>(section)));
+  });
+}
 
 std::string WriteDocument(const Document& document) { return DocumentWriter().Write(document); }
 

@@ -24,7 +24,7 @@ std::vector<std::string> LinesOf(const Plan& plan) {
 
 TEST(PlanTest, DeletesOnlyWhenAskedAndOnlyInListedSections) {
   const ClusterState current = Parsed(R"(
-topics: {default: {}, old: {}, a: {configs: {retention.ms: 5}}}
+topics: {default: {}, old: {}, a: {configs: {retention.ms: 5ms}}}
 users: {me: {}, shop: {}}
 quotas: [{user: shop, connections: 3}])");
   const ClusterState wanted = Parsed("{topics: {a: {}}, users: {}}");
@@ -75,7 +75,7 @@ TEST(PlanTest, NeitherSetsNorUnsetsAnInheritedValue) {
 
 TEST(PlanTest, RejectsWhatTheClusterCannotAccept) {
   const Plan plan = MakePlan(
-      Parsed("{topics: {a: {partitions: 3}, c: {configs: {local.retention.ms: 1}}}, acls: []}"),
+      Parsed("{topics: {a: {partitions: 3}, c: {configs: {local.retention.ms: 1ms}}}, acls: []}"),
       Parsed(R"(
 topics: {a: {partitions: 2}, b: {replication_factor: 3}, c: {configs: {cleanup.policy: compact}}}
 acls: [{principal: "User:a", deny: all, resource: topic, name: "shop-*"}])"),

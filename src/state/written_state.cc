@@ -4,9 +4,100 @@
 #include <utility>
 
 #include "base/items.h"
+#include "base/status_macros.h"
 #include "base/strings.h"
 
 namespace cairn::state {
+namespace {
+
+class OffsetFitter {
+ public:
+  OffsetFitter(const std::map<std::string, TargetTopic>& topics,
+               const std::map<std::string, std::string>& exported_ids, OffsetChoice choice)
+      : topics_(topics), exported_ids_(exported_ids), choice_(choice) {}
+
+  absl::Status Fit(const std::string& group, const GroupOffsets& present, GroupOffsets& wanted) {
+    std::set<std::string> unset;
+    std::set<std::string> rewound;
+    for (auto& [place, committed] : std::exchange(wanted, {})) {
+      const auto old = present.find(place);
+      const bool is_kept = old != present.end() && (!choice_.resets || old->second == committed);
+      const LogSpan* const log = LogOf(place);
+      if (is_kept || log == nullptr) {
+        wanted[place] = committed;
+        continue;
+      }
+
+      const bool is_exported = IsExported(place, committed.offset);
+      const bool is_empty = log->start == log->end && !topics_.at(place.first).is_mirroring;
+      if (is_exported && !choice_.resets) {
+        unset.insert(place.first);
+      } else if (is_exported || (choice_.trusts && committed.offset <= log->end)) {
+        wanted[place] = committed;
+      } else if (is_empty) {
+        wanted[place] = {.offset = log->start, .of_queue = committed.of_queue};
+        if (committed.offset != log->start) rewound.insert(place.first);
+      } else {
+        return Refusal(group, place.first, committed.offset > log->end);
+      }
+    }
+
+    if (!unset.empty()) {
+      notes_.push_back(base::StrCat(GroupSubject(group), " has no offsets on ",
+                                    base::JoinItems(unset, ", "),
+                                    ", and keeps none; --reset-offsets sets those of the file"));
+    }
+    if (!rewound.empty()) {
+      notes_.push_back(base::StrCat(GroupSubject(group), " starts at the first record of ",
+                                    base::JoinItems(rewound, ", "),
+                                    ", because the exported records are not there"));
+    }
+    return absl::OkStatus();
+  }
+
+  std::vector<std::string> TakeNotes() { return std::move(notes_); }
+
+ private:
+  using Place = GroupOffsets::key_type;
+
+  const LogSpan* LogOf(const Place& place) const {
+    const auto topic = topics_.find(place.first);
+    if (topic == topics_.end() || place.second >= std::ssize(topic->second.partitions)) {
+      return nullptr;
+    }
+    return &topic->second.partitions[static_cast<size_t>(place.second)];
+  }
+
+  // Whether the records before `offset` are those of the exported topic.
+  bool IsExported(const Place& place, uint64_t offset) const {
+    const auto id = exported_ids_.find(place.first);
+    if (id == exported_ids_.end() || id->second.empty()) return false;
+    const TargetTopic& topic = topics_.at(place.first);
+    if (id->second == topic.id) return true;
+    if (id->second != topic.source_id) return false;
+
+    const auto partition = static_cast<size_t>(place.second);
+    return topic.is_mirroring ||
+           (partition < topic.promoted_ends.size() && offset <= topic.promoted_ends[partition]);
+  }
+
+  absl::Status Refusal(const std::string& group, const std::string& topic, bool is_past_end) const {
+    std::string_view cause = "the file does not say which topic of that name they belong to";
+    if (exported_ids_.contains(topic)) cause = "they were exported from another topic of that name";
+    if (is_past_end) cause = "they lie past its end, so it has other records";
+    return absl::FailedPreconditionError(base::StrCat(
+        "the offsets of ", GroupSubject(group), " could skip records of ", topic, ": ", cause,
+        "; apply the other sections with --only topics,users,acls,quotas,groups",
+        is_past_end ? "" : ", or add --trust-offsets if the topic has the exported records"));
+  }
+
+  const std::map<std::string, TargetTopic>& topics_;
+  const std::map<std::string, std::string>& exported_ids_;
+  const OffsetChoice choice_;
+  std::vector<std::string> notes_;
+};
+
+}  // namespace
 
 absl::Status ResolveQuotaPatterns(const ClusterState& current, Document& document) {
   if (!current.quotas || !document.state.quotas) return absl::OkStatus();
@@ -58,37 +149,47 @@ std::vector<std::string> FindLiteralPatterns(const ClusterState& state) {
   return warnings;
 }
 
-std::vector<std::string> RewindForeignOffsets(
-    const ClusterState& current, const std::map<std::string, std::vector<LogSpan>>& logs,
-    ClusterState& wanted) {
-  std::vector<std::string> warnings;
-  if (!current.offsets || !wanted.offsets) return warnings;
-  const auto find = [&logs](const GroupOffsets::key_type& place) -> const LogSpan* {
-    const auto log = logs.find(place.first);
-    if (log == logs.end() || place.second >= std::ssize(log->second)) return nullptr;
-    return &log->second[static_cast<size_t>(place.second)];
-  };
-  for (auto& [group, offsets] : *wanted.offsets) {
-    std::set<std::string> foreign;
-    for (const auto& [place, committed] : offsets) {
-      const LogSpan* const log = find(place);
-      if (log != nullptr && committed.offset > log->end) foreign.insert(place.first);
-    }
-    const auto present = current.offsets->find(group);
-    std::set<std::string> rewound;
-    for (auto& [place, committed] : offsets) {
-      const LogSpan* const log = find(place);
-      const bool exists = present != current.offsets->end() && present->second.contains(place);
-      if (log == nullptr || exists || !foreign.contains(place.first)) continue;
-      committed = {.offset = log->start, .of_queue = committed.of_queue};
-      rewound.insert(place.first);
-    }
-    if (rewound.empty()) continue;
-    warnings.push_back(base::StrCat("offsets of ", GroupSubject(group), " lie past the end of ",
-                                    base::JoinItems(rewound, ", "),
-                                    ", so the group starts at the first record"));
+absl::Status CheckBareNumbers(const ClusterState& current, const Document& document) {
+  if (!current.topics || !document.state.topics) return absl::OkStatus();
+  for (const BareNumber& bare : document.bare_numbers) {
+    const auto topic = current.topics->find(bare.topic);
+    if (topic == current.topics->end()) continue;
+
+    const Configs& present = topic->second.configs;
+    const auto old = present.find(bare.config);
+    const std::string& wanted = document.state.topics->at(bare.topic).configs.at(bare.config);
+    if (old == present.end() || old->second != wanted) return bare.error;
   }
-  return warnings;
+  return absl::OkStatus();
+}
+
+absl::Status CheckIsComplete(const Document& document, const Sections& pruned) {
+  // A backup may have only some topics and their groups, and its snapshot does not say.
+  const bool is_snapshot = document.format == kSnapshotFormat && !document.topic_ids.empty();
+  Sections unsafe = is_snapshot ? Sections{Section::kTopics, Section::kGroups} : document.partial;
+  std::erase_if(unsafe, [&](Section section) { return !pruned.contains(section); });
+  if (unsafe.empty()) return absl::OkStatus();
+
+  return absl::FailedPreconditionError(
+      base::StrCat("the file may lack some ", NamesOf(unsafe), ", which would be deleted, because ",
+                   is_snapshot ? "it is a snapshot" : "it is marked as partial",
+                   "; apply it without deleting, or select other sections with --only",
+                   is_snapshot ? "" : ", or complete it and remove its line `partial`"));
+}
+
+absl::StatusOr<std::vector<std::string>> FitOffsets(
+    const ClusterState& current, const std::map<std::string, TargetTopic>& topics,
+    OffsetChoice choice, Document& document) {
+  if (!current.offsets || !document.state.offsets) return std::vector<std::string>();
+
+  OffsetFitter fitter(topics, document.topic_ids, choice);
+  const GroupOffsets none;
+  for (auto& [group, offsets] : *document.state.offsets) {
+    const auto present = current.offsets->find(group);
+    const bool exists = present != current.offsets->end();
+    CAIRN_RETURN_IF_ERROR(fitter.Fit(group, exists ? present->second : none, offsets));
+  }
+  return fitter.TakeNotes();
 }
 
 }  // namespace cairn::state

@@ -19,17 +19,44 @@ void EscapeQuotaPatterns(ClusterState& state);
 // One warning for each ACL rule and quota with a * that matches only itself.
 std::vector<std::string> FindLiteralPatterns(const ClusterState& state);
 
+// An export of an earlier release has its small retention limits without units, and must still
+// apply. Errors: INVALID_ARGUMENT, beginning with the line number, if such a number would change an
+// existing topic.
+absl::Status CheckBareNumbers(const ClusterState& current, const Document& document);
+
+// Errors: FAILED_PRECONDITION if the document may lack entries of a section in `pruned`, from which
+// the unlisted ones are to be deleted.
+absl::Status CheckIsComplete(const Document& document, const Sections& pruned);
+
 // The offsets [start, end) of a partition.
 struct LogSpan {
   uint64_t start = 0;
   uint64_t end = 0;
 };
-// An offset past the end proves that the topic has other records than the exported one. Left unset,
-// it would fit once the topic has grown, and the next run would make the group skip records. So the
-// group's missing offsets on that topic become the log starts. `logs` has the topics to treat in
-// this way. Returns warnings.
-std::vector<std::string> RewindForeignOffsets(
-    const ClusterState& current, const std::map<std::string, std::vector<LogSpan>>& logs,
-    ClusterState& wanted);
+// A topic of the cluster, as it will be after the changes.
+struct TargetTopic {
+  std::string id = {};  // "": it is still to be created
+  std::vector<LogSpan> partitions = {};
+  // Of a mirror topic, which has the records of its source up to its promotion.
+  std::string source_id = {};
+  bool is_mirroring = false;
+  std::vector<uint64_t> promoted_ends = {};
+};
+struct OffsetChoice {
+  bool resets = false;  // the document's offsets replace the present positions
+  bool trusts = false;  // topics with other ids have the same records
+};
+// Removes or replaces the offsets of `document` that must not be set as they are:
+//
+//   the partition            the offset
+//   is the exported one      is set only with `resets`: a missing one has expired or was deleted
+//   is another, and empty    becomes its start, so that the group skips nothing
+//   is another, with records is an error, unless `trusts` and it lies within the log
+//
+// Leaves to the plan the offsets that would change nothing, and those of unknown partitions.
+// Returns notes. Errors: FAILED_PRECONDITION with the ways forward.
+absl::StatusOr<std::vector<std::string>> FitOffsets(
+    const ClusterState& current, const std::map<std::string, TargetTopic>& topics,
+    OffsetChoice choice, Document& document);
 
 }  // namespace cairn::state

@@ -146,7 +146,7 @@ class ReplayTest(unittest.TestCase):
         self.expire("--retention-ms", "1s")
 
     def expire_by_size(self):
-        self.expire("--retention-bytes", "1")
+        self.expire("--retention-bytes", "1B")
 
     def mirror(self):
         """The copy has no transaction markers, so it ends with an offset without a record."""

@@ -133,7 +133,7 @@ m = r.sub == p.sub && keyMatch(r.obj, p.obj) && regexMatch(r.act, p.act)
     ["billing", "earliest"],
     ["shipping", "latest"],
   ])
-    await cairn("group", "reset", group, "--topic", "orders", "--to", to);
+    await cairn("group", "reset", group, "--topic", "orders", "--to", to, "--create");
   page = await open("admin", "/#topics");
 });
 
@@ -155,10 +155,13 @@ test("a topic has a page with its consumers and its configuration", async () => 
   );
   await shows(page.locator("#topic-facts"), /Records ≤ 5/);
   await button("Edit…").click();
-  await page.getByLabel("Other Kafka configs").fill("delete.retention.ms=7200000");
+  await page.getByLabel("Other Kafka configs").fill("delete.retention.ms=2");
+  await button("Save", page.getByRole("dialog")).click();
+  await page.getByRole("dialog").getByText("needs one of these units").waitFor();
+  await page.getByLabel("Other Kafka configs").fill("delete.retention.ms=2h");
   assert.equal(
     await page.locator("dialog code").innerText(),
-    "cairn topic alter prices --config delete.retention.ms=7200000",
+    "cairn topic alter prices --config delete.retention.ms=2h",
   );
   await page.shot("edit-topic");
   await button("Save", page.getByRole("dialog")).click();

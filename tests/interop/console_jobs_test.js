@@ -85,7 +85,7 @@ test("there are more than a thousand topics, all of which are found", async () =
   );
   await until(
     "a group is behind",
-    () => node.ask("group", "reset", "billing", "--topic", "zebra-orders", "--to", "earliest"),
+    () => node.ask("group", "reset", "billing", "--topic", "zebra-orders", "--to", "earliest", "--create"),
     node.lines,
   );
   await until(

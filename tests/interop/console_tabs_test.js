@@ -54,7 +54,7 @@ before(async () => {
   await cairn("topic create shop-orders shop-orders-eu mails -p 2");
   await cairn("produce shop-orders -f", file("orders", "pear\nfig\n"));
   await cairn("produce mails -f", file("mails", "welcome\n"));
-  await cairn("group reset --topic shop-orders --to earliest", kOddGroup);
+  await cairn("group reset --topic shop-orders --to earliest --create", kOddGroup);
   await cairn("queue create mailers --topics mails --lock 5m");
   await cairn("consume mails --queue mailers -f -n 1 --exec", "exit 65");
   await cairn(

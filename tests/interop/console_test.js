@@ -112,7 +112,7 @@ test("groups are shown from every node, with members, what they read and what is
   await until("there are coordinators", () => coordinatorOf(nodes[0].rpc, "billing"), nodes[0].lines);
   for (const group of ["billing", kHostile]) {
     await until(`${group} has read something`, () =>
-      nodes[0].ask("group", "reset", group, "--topic", "orders:1", "--to", "30"), nodes[0].lines);
+      nodes[0].ask("group", "reset", group, "--topic", "orders:1", "--to", "30", "--create"), nodes[0].lines);
     const client = group === kHostile ? kHostile : "invoices";
     await until(`${group} has a member`, async () =>
       joinGroup(await coordinatorOf(nodes[0].rpc, group), group, client, [["orders", [1, 0]]]), nodes[0].lines);
@@ -184,7 +184,7 @@ test("topics are made, changed and deleted, and groups set back, with the comman
   await page.locator("#topic-table").waitFor();
   await until("it is gone", async () => !(await page.text("#topic-rows")).includes("made-here"), page.faults);
 
-  await until("a group without members", () => nodes[0].ask("group", "reset", "idle", "--topic", "orders:1", "--to", "30"), nodes[0].lines);
+  await until("a group without members", () => nodes[0].ask("group", "reset", "idle", "--topic", "orders:1", "--to", "30", "--create"), nodes[0].lines);
   await page.view("Groups");
   await page.locator("#group-rows").getByRole("link", { name: "idle" }).click();
   await page.getByRole("button", { name: "Reset offsets…" }).click();

@@ -316,7 +316,7 @@ test("a search finds and marks text that JSON has escaped", async () => {
   await page.shot("search-escaped");
 });
 
-test("a reset shows the old offset, and does not take a Unix time for an offset", async () => {
+test("a reset shows the old offset, and rejects an offset outside the log", async () => {
   await cairn("consume", "escaped", "--group", "billing", "--count", "1");
   await page.view("Groups");
   await page.locator("#group-rows").getByRole("link", { name: "billing" }).click();
@@ -324,9 +324,11 @@ test("a reset shows the old offset, and does not take a Unix time for an offset"
   const dialog = page.getByRole("dialog");
   await dialog.locator("[name=to]").selectOption("offset");
   await dialog.locator("[name=partition]").fill("0");
+  await dialog.locator("[name=offset]").fill("2");
+  await dialog.getByText("will resume at offset 2. It is at 1 now.").waitFor();
   await dialog.locator("[name=offset]").fill("50");
-  await dialog.getByText("will resume at offset 3. It is at 1 now. Offset 50 is beyond its end.").waitFor();
-  await page.shot("reset-clamped");
+  await dialog.getByText("Offset 50 is beyond the end of partition 0, which is 3.").waitFor();
+  await page.shot("reset-outside");
 
   await dialog.locator("[name=offset]").fill("1795341600000");
   await dialog.getByRole("button", { name: "Reset", exact: true }).click();

@@ -69,7 +69,16 @@ def write_history(cluster: Cairn, nodes: list[Node]) -> None:
     """Afterwards, a node that acts on its snapshot loses records of both topics, which `verify` notices."""
     trimmed, recreated = topics_of(cluster)
     cluster.run(
-        "topic", "create", trimmed, recreated, "--partitions", "1", "--segment-bytes", "64KiB", "--retention-ms", "1000"
+        "topic",
+        "create",
+        trimmed,
+        recreated,
+        "--partitions",
+        "1",
+        "--segment-bytes",
+        "64KiB",
+        "--retention-ms",
+        "1000ms",
     )
     cluster.run("produce", recreated, stdin="of the deleted topic\n")
     force_snapshot(nodes, cluster.as_user("operator").login)

@@ -62,7 +62,7 @@ class MirrorTest(unittest.TestCase):
         self.assertEqual(read_records(self.target.address, self.topic), expected)
 
     def test_copies_all_codecs_headers_and_tombstones(self) -> None:
-        self.create("--partitions", "3", "--retention-ms", "9d", "-c", "delete.retention.ms=1234")
+        self.create("--partitions", "3", "--retention-ms", "9d", "-c", "delete.retention.ms=1234ms")
         for codec in ("none", "gzip", "snappy", "lz4", "zstd"):
             subprocess.run(
                 [
@@ -407,7 +407,7 @@ class MirrorTest(unittest.TestCase):
             "--segment-ms",
             "100",
             "-c",
-            "delete.retention.ms=1",
+            "delete.retention.ms=1ms",
             "-c",
             "min.cleanable.dirty.ratio=0",
             "-c",

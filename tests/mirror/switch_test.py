@@ -171,7 +171,7 @@ class SwitchTest(unittest.TestCase):
         Transaction(self.west, self.topic, ["x"] * 1500).end(commits=False)
         produce(self.west, self.topic, 0, 5)
         self.west.run(*self.back)
-        self.east.run("topic", "alter", self.topic, "--retention-ms", "1")
+        self.east.run("topic", "alter", self.topic, "--retention-ms", "1ms")
         self.east.run("topic", "delete-records", self.topic, "--before", "15")
         self.assertIn("older than the source's retention", self.west.attempt(*self.back).stderr)
         self.assertEqual(self.east.ends(self.topic), [15])

@@ -26,7 +26,7 @@ BackedUpTable::BackedUpTable(std::string topic, std::string destination,
       addresses_(std::move(addresses)),
       random_(seed) {
   Administer({"topic", "create", topic_, "--cleanup-policy", "compact", "--segment-ms", "500",
-              "--config", "delete.retention.ms=500", "--config", "min.cleanable.dirty.ratio=0"},
+              "--config", "delete.retention.ms=500ms", "--config", "min.cleanable.dirty.ratio=0"},
              "already exists");
 }
 
@@ -98,7 +98,7 @@ void BackedUpTable::ChangeSettings() {
   const std::string policy = policies[random_() % std::size(policies)];
   const std::string lag_ms = random_() % 4 == 0 ? "5000" : "0";
   Administer({"topic", "alter", topic_, "--cleanup-policy", policy, "--config",
-              "min.compaction.lag.ms=" + lag_ms});
+              "min.compaction.lag.ms=" + lag_ms + "ms"});
 }
 
 void BackedUpTable::DeleteRecords() {

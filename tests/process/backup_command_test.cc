@@ -393,7 +393,7 @@ TEST_F(BackupTest, KafkaConfigsAndInheritedSettingsComeBack) {
 TEST_F(BackupTest, AnInheritedSettingKeepsItsValueOnANodeWithAnotherDefault) {
   Fill(source_, "orders", 1);
   BackUp();
-  target_.Start({}, {"--default-retention-ms", "1000"});
+  target_.Start({}, {"--default-retention-ms", "1000ms"});
   Restore();
   EXPECT_EQ(Admin(target_.NewClient()).DescribeTopic("orders")->settings.retention_ms, -1);
 }
@@ -417,12 +417,12 @@ TEST_F(BackupTest, TheTopicCommandRejectsInvalidConfigs) {
     EXPECT_THAT(done.err, HasSubstr(why));
   };
   fails({"--config", "delete.retention.ms"}, "is not KEY=VALUE");
-  fails({"--config", "delete.retention.ms=soon"}, "must be a number");
+  fails({"--config", "delete.retention.ms=soon"}, "is not a duration");
   fails({"--config", "colour=red"}, "unknown setting colour");
   fails({"--delete-config", "colour"}, "unknown setting colour");
   fails({"--config", "flush.ms=1", "--config", "flush.ms=2"}, "is given twice");
-  fails({"--config", "retention.ms=1", "--retention-ms", "2"}, "also set by --retention-ms");
-  EXPECT_THAT(Run(source_, {"topic", "alter", "default", "--config", "retention.ms=77777"}),
+  fails({"--config", "retention.ms=1ms", "--retention-ms", "2ms"}, "also set by --retention-ms");
+  EXPECT_THAT(Run(source_, {"topic", "alter", "default", "--config", "retention.ms=77777ms"}),
               HasSubstr("77,777 ms"));
   EXPECT_THAT(Run(source_, {"topic", "alter", "default", "--delete-config", "retention.ms"}),
               ::testing::Not(HasSubstr("77,777 ms")));
@@ -479,7 +479,7 @@ TEST_F(CompactedBackupTest, KeepsAtMostTwoFullCopies) {
 }
 
 TEST_F(CompactedBackupTest, AKeyStaysDeletedWhenTheTopicIsNoLongerCompacted) {
-  Run(source_, {"topic", "alter", "table", "--config", "delete.retention.ms=100", "--config",
+  Run(source_, {"topic", "alter", "table", "--config", "delete.retention.ms=100ms", "--config",
                 "min.cleanable.dirty.ratio=0"});
   Run(source_, {"produce", "table", "--key-separator", ":"}, "gone:secret\n");
   BackUp();

@@ -185,7 +185,7 @@ TEST_F(CommandLineTest, AReaderThatLeavesEndsConsumeQuietly) {
 }
 
 TEST_F(CommandLineTest, TopicsAreListedDescribedAlteredAndDeleted) {
-  Run({"topic", "create", "t", "--partitions", "2", "--retention-ms", "1000"});
+  Run({"topic", "create", "t", "--partitions", "2", "--retention-ms", "1000ms"});
   EXPECT_THAT(Run({"topic", "list"}), HasSubstr("t  2 partitions"));
   EXPECT_THAT(Run({"topic", "describe", "t", "--output", "json"}),
               HasSubstr("\"retention_ms\":1000"));

@@ -34,7 +34,7 @@ class DutiesTest(unittest.TestCase):
         node = cluster.nodes[1]
         obstacle = next(node.data.glob("topics/orders~*/0")) / "log-start.new"
         obstacle.mkdir()
-        cluster.run("topic", "alter", "orders", "--retention-ms", "1")
+        cluster.run("topic", "alter", "orders", "--retention-ms", "1ms")
 
         problem = (
             r'\(node-1\): background duty "retention" has been failing for \d+ s: partition orders/0: .*log-start.new'

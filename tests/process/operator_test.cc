@@ -112,7 +112,7 @@ TEST_F(OperatorTest, TopShowsWhatConsumerGroupsHaveLeft) {
                 base::StrCat("echo ", value, " | ", Cairn({})[0], " produce orders --addr ",
                              server_.address())});
   }
-  Succeed({"group", "reset", "billing", "--topic", "orders", "--to", "1"});
+  Succeed({"group", "reset", "billing", "--topic", "orders", "--to", "1", "--create"});
   const json view =
       json::parse(Succeed({"top", "--once", "--output", "json", "--interval", "0.1"}));
   const json expected = {{"name", "billing"},      {"state", "Empty"},

@@ -121,31 +121,36 @@ class PositionTest(WithCluster):
         self.assertEqual(self.values(topic, "--from", "-3"), last)
         self.assertEqual(len(self.values(topic, "--from", "-7")), 12)
         self.assertEqual(self.values(topic, "--from", "-1", "--isolation", "uncommitted"), ["aborted"] * 2)
-        self.cairn.run_until_ok("group", "reset", "tail", "--topic", topic, "--to", "-3")
+        self.cairn.run_until_ok("group", "reset", "tail", "--topic", topic, "--to", "-3", "--create")
         self.assertEqual(sorted(self.values(topic, "--group", "tail")), sorted(last))
         self.cairn.run("topic", "delete-records", topic, "--before", "-3")
         wait_until(lambda: self.values(topic) == last, "only the last records are left")
 
-    def test_a_reset_reports_both_offsets_and_refuses_a_unix_time(self):
+    def test_a_reset_reports_both_offsets_and_refuses_an_offset_outside_the_log(self):
         self.cairn.run("produce", self.topic("orders", "-r", "1"), stdin="x\n" * 100)
         reset = ("group", "reset", "billing", "--topic", "orders", "--to")
-        self.cairn.run_until_ok(*reset, "10")
+        self.cairn.run_until_ok(*reset, "10", "--create")
         for number in ("1795341600", "1795341600000"):
             refused = self.cairn.attempt(*reset, number)
             self.assertEqual(refused.returncode, 2)
             self.assertIn("1795341600000ms", refused.stderr)
 
-        clamped = self.cairn.attempt(*reset, "500", "--dry-run")
-        self.assertEqual(clamped.stdout, "orders/0 would resume at 100 (previous offset: 10)\n")
-        self.assertIn("offset 500 is beyond the end of orders/0", clamped.stderr)
-        (row,) = self.cairn.json(*reset, "500")["partitions"]
-        self.assertEqual((row["previous_offset"], row["offset"], row["clamped"]), (10, 100, True))
+        self.cairn.run("topic", "delete-records", "orders", "--before", "5")
+        for number, cause in (("500", "beyond the end of orders/0"), ("4", "before the start of orders/0")):
+            refused = self.cairn.attempt(*reset, number, "--output", "json")
+            self.assertEqual(refused.returncode, 2)
+            self.assertIn(cause, refused.stderr)
+
+        preview = self.cairn.run(*reset, "100", "--dry-run")
+        self.assertEqual(preview, "orders/0 would resume at 100 (previous offset: 10)\n")
+        (row,) = self.cairn.json(*reset, "100")["partitions"]
+        self.assertEqual((row["previous_offset"], row["offset"]), (10, 100))
 
     def test_an_offset_within_the_log_is_accepted_however_large(self):
         request = {"name": "restored", "replicationFactor": 1, "firstOffsets": ["1795341600"]}
         self.cairn.call_until_ok("cairn.v1.Admin/CreateTopic", request)
         self.cairn.run("produce", "restored", stdin="a\nb\n")
-        self.cairn.run_until_ok("group", "reset", "large", "--topic", "restored", "--to", "1795341601")
+        self.cairn.run_until_ok("group", "reset", "large", "--topic", "restored", "--to", "1795341601", "--create")
         self.assertEqual(self.values("restored", "--group", "large"), ["b"])
 
     def test_an_offset_that_a_partition_lacks_fails_before_any_output(self):
@@ -160,7 +165,7 @@ class PositionTest(WithCluster):
         topic = self.topic("backlog", "-p", "2", "-r", "1")
         self.cairn.run("produce", topic, "-p", "0", stdin="x\n" * 3)
         self.cairn.run_until_ok("consume", topic, "--group", "stopped")
-        self.cairn.run_until_ok("group", "reset", "manual", "--topic", f"{topic}:0", "--to", "0")
+        self.cairn.run_until_ok("group", "reset", "manual", "--topic", f"{topic}:0", "--to", "0", "--create")
         self.cairn.run("produce", topic, "-p", "1", stdin="x\n" * 40)
 
         def get(node, path):

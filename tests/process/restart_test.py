@@ -20,7 +20,7 @@ class RestartTest(unittest.TestCase):
         )
         cluster.await_settled()
         cluster.run(
-            "topic", "create", "orders", "--partitions", "3", "--replication-factor", "1", "--retention-bytes", "1"
+            "topic", "create", "orders", "--partitions", "3", "--replication-factor", "1", "--retention-bytes", "1B"
         )
         for user in ("shop", "former"):
             cluster.run("user", "set", user, "--new-password-file", old)

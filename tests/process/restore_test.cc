@@ -160,7 +160,7 @@ TEST_F(RestoreTest, AnArchiveThatRetentionHasShortenedIsWhole) {
     Run(first_, {"archive", "flush"});
   }
   // Only in the archive: the disk's newest file stays.
-  Run(first_, {"topic", "alter", "orders", "--retention-bytes", "0"});
+  Run(first_, {"topic", "alter", "orders", "--retention-bytes", "0B"});
   const auto oldest = [&] {
     return RunCommand({"sh", "-c", "ls " + place_ + "/*/topics/orders*/0 | head -n 1"}).out;
   };
@@ -209,7 +209,7 @@ TEST_F(RestoreTest, AnHeirLetsGoOfOldRecords) {
   Run(second_, {"produce", "orders"}, "new\n");
   EXPECT_EQ(Run(second_, {"consume", "orders"}), "old\nnew\n");
   Run(second_, {"archive", "flush"});
-  Run(second_, {"topic", "alter", "orders", "--retention-bytes", "0"});
+  Run(second_, {"topic", "alter", "orders", "--retention-bytes", "0B"});
   const auto old_objects = [&] {
     return RunCommand({"sh", "-c", "find " + place_ + "/" + lost + "/topics/orders* -type f"}).out;
   };

@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <regex>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -106,12 +107,21 @@ class StoredFormatsTest : public ::testing::Test {
     }
   }
 
+  // An export as the releases before 0.9 wrote it: without topic IDs, and without units.
+  static std::string InFormat1(std::string text) {
+    if (!text.starts_with("format: 2\n")) return text;
+    text.replace(0, text.find('\n'), "format: 1");
+    text.erase(std::min(text.find("topic_ids:\n"), text.size()));
+    return std::regex_replace(text, std::regex(R"re((\.ms|\.bytes): "(\d+)(ms|B)")re"), "$1: $2");
+  }
+
   void ExpectSchemasAndQueue(const std::string& prefix, const std::string& address) {
     if (!Has(prefix + ".schemas.json")) return;
     const auto expect = [&](const std::string& file, const std::vector<std::string>& command) {
       FinishedProcess now;
       EXPECT_TRUE(Await([&] {
         now = RunCommand(command);
+        if (!ReadWholeFile(data_ / file).starts_with("format: 2\n")) now.out = InFormat1(now.out);
         const std::string then = ReadWholeFile(data_ / file);
         // Exports of 0.5 lack the finished jobs of the sample's queue.
         const std::string as_in_0_5 = absl::StrReplaceAll(

@@ -26,7 +26,7 @@ class TiersTest : public ::testing::Test {
  protected:
   TiersTest() {
     Start();
-    Run({"topic", "create", "orders", "--segment-bytes", "65536", "--local-retention-bytes", "0"});
+    Run({"topic", "create", "orders", "--segment-bytes", "65536", "--local-retention-bytes", "0B"});
     for (int i = 0; i < kLines; ++i) lines_ += "order number " + std::to_string(i) + "\n";
   }
 

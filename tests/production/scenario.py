@@ -33,11 +33,11 @@ PERMISSIONS = {
     "auditor": {"orders*": READ, "auditor": ("UseGroup",)},
     "mailer": {"invoices*": READ, "mailer": ("UseGroup",)},
 }
-TIERED = ("local.retention.bytes=65536", "confluent.value.schema.validation=true")
+TIERED = ("local.retention.bytes=65536B", "confluent.value.schema.validation=true")
 TOPICS = {
     "orders": TIERED,
     "invoices": TIERED,
-    "clicks": ("retention.ms=5000",),
+    "clicks": ("retention.ms=5000ms",),
     "undeliverable": ("errors.deadletterqueue.group.enable=true",),
     "customers": ("cleanup.policy=compact", "segment.ms=10000", "min.cleanable.dirty.ratio=0.1"),
 }
@@ -214,7 +214,7 @@ class Scenario:
         expect_once(
             "clicks since retention was lifted", (number for number in self.numbers("clicks") if number in kept), kept
         )
-        self.cluster.run("topic", "alter", "clicks", "--retention-ms", "5000")
+        self.cluster.run("topic", "alter", "clicks", "--retention-ms", "5000ms")
         self.await_expiry()
 
     def steady(self):

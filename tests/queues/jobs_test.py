@@ -217,7 +217,7 @@ class JobsTest(unittest.TestCase):
         queue.send(0, 1, 2)
         queue.acknowledge(queue.take(1))
         queue.set("--config", "share.auto.offset.reset=latest")
-        state = source.run("export", "--only", "groups,offsets")
+        state = source.run("export", "--only", "groups,offsets").partition("topic_ids:")[0]
         self.assertIn("0: {start: 1}", state)
         backup = tempfile.mkdtemp(dir=self.lab.directory)
         source.run("backup", backup)
@@ -229,7 +229,7 @@ class JobsTest(unittest.TestCase):
         queue.set("--delete-config", "share.delivery.count.limit")
         standby.run("mirror", "promote", "*", "--quiet-ms", "100")
         for site in (restored, standby):
-            self.assertEqual(site.run("export", "--only", "groups,offsets"), state)
+            self.assertEqual(site.run("export", "--only", "groups,offsets").partition("topic_ids:")[0], state)
             self.assertEqual(site.run("consume", "moving", "--queue", "moving", "-f", "-n", "2"), "1\n2\n")
 
     def test_the_way_back_carries_start_offsets_and_verify_names_changed_settings(self):

@@ -350,7 +350,7 @@ class ArchiveTest(QueueTest):
         flags = ("--archive-url", f"file://{store}", "--archive-delay-ms", "100", "--retention-interval-ms", "100")
         cluster = Cairn(self.lab, "tiered", 1, flags)
         queue = self.declare("cold", cluster=cluster)
-        cluster.run("topic", "alter", "cold", "--segment-bytes", "1MiB", "--local-retention-bytes", "1")
+        cluster.run("topic", "alter", "cold", "--segment-bytes", "1MiB", "--local-retention-bytes", "1B")
         queue.send("old")
         held = queue.take(1)
         for _ in range(3):

@@ -275,7 +275,12 @@ class SitesTest(LabCase):
 
     def test_a_restore_finds_a_deleted_schema_in_a_replaced_copy_of_the_registry(self):
         site, backup = self.site("compacting"), self.lab.directory / "replaced"
-        eager = ("delete.retention.ms=1", "segment.ms=100", "min.cleanable.dirty.ratio=0", "max.compaction.lag.ms=100")
+        eager = (
+            "delete.retention.ms=1ms",
+            "segment.ms=100",
+            "min.cleanable.dirty.ratio=0",
+            "max.compaction.lag.ms=100",
+        )
         site.run("topic", "alter", "_schemas", *(f"--config={one}" for one in eager))
         site.run("backup", str(backup))
         before = site.run("consume", "orders", "--decode")

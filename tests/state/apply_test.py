@@ -3,7 +3,7 @@
 import unittest
 
 from harness import Cairn
-from sites import SitesTest, apply, commit, delete_topics, fill, offsets
+from sites import SitesTest, apply, commit, delete_topics, fill, offsets, without_ids
 
 
 class ApplyTest(SitesTest):
@@ -22,14 +22,14 @@ class ApplyTest(SitesTest):
             "--max-record-bytes",
             "16MiB",
             "-c",
-            "delete.retention.ms=5000",
+            "delete.retention.ms=5000ms",
         )
         fill(west, "shop-orders")
         document, before = east.run("export", "--password-verifiers"), west.run("export")
-        self.assertIn("+ topic table: partitions 3", apply(west, document, "--dry-run"))
+        self.assertIn("+ topic table: partitions 3", apply(west, document, "--dry-run", "--trust-offsets"))
         self.assertEqual(west.run("export"), before)
-        apply(west, document)
-        self.assertEqual(west.run("export", "--password-verifiers"), document)
+        apply(west, document, "--trust-offsets")
+        self.assertEqual(without_ids(west.run("export", "--password-verifiers")), without_ids(document))
         self.assertEqual(apply(west, document, "--delete", "--delete-topics"), "no changes\n")
         self.assertEqual(
             self.as_user(west, "shop").run("consume", "shop-orders", "--group", "shop-billing"), "record\n" * 4
@@ -42,7 +42,7 @@ class ApplyTest(SitesTest):
         east = self.secure("east")
         operator = self.add_user(east, "operator", "all", "--cluster")
         self.assertIn("  operator: {}\n", east.run("export"))
-        self.assertIn("  operator: {}\n", operator.run("export"))
+        self.assertIn("  operator: {}\n", operator.run("export", "--only", "users"))
         operator.fails("export", "--password-verifiers", saying="requires a super user")
 
     def test_a_team_exports_and_applies_its_own_part(self):
@@ -51,6 +51,8 @@ class ApplyTest(SitesTest):
         shop = self.as_user(east, "shop")
         done = shop.attempt("export")
         self.assertRegex(done.stderr, "left out the ACLs.*\n.*left out the users.*\n.*left out the quotas")
+        self.assertEqual(done.returncode, 1)
+        self.assertEqual(shop.run("export", "--allow-partial"), done.stdout)
         self.assertNotIn("acls", done.stdout)
         self.assertIn("partitions 1 -> 2", apply(shop, done.stdout.replace("partitions: 1", "partitions: 2")))
         shop.fails("apply", "-", stdin="acls: []", saying="cannot compare")
@@ -61,11 +63,38 @@ class ApplyTest(SitesTest):
             saying="NOT APPLIED  group other",
         )
 
+    def test_a_partial_export_deletes_nothing_that_its_user_could_not_see(self):
+        east = self.secure("east")
+        self.add_shop(east)
+        fill(east, "payroll")
+        auditor = self.add_user(east, "auditor", "describe", "--cluster")
+        auditor.fails("export", "--only", "topics", saying="left out some topics")
+        before = east.run("export")
+        self.assertNotIn("partial", before)
+
+        for user in (auditor, self.as_user(east, "shop")):
+            document = user.run("export", "--only", "topics", "--allow-partial")
+            self.assertNotIn("payroll", document)
+            east.fails("apply", "-", "--delete-topics", stdin=document, saying="may lack some topics")
+            self.assertEqual(apply(east, document), "no changes\n")
+        self.assertEqual(east.run("export"), before)
+
+    def test_a_short_retention_survives_an_export_of_any_release(self):
+        east = Cairn(self.lab, "east")
+        earlier = "format: 1\ntopics: {brief: {configs: {retention.ms: 600000}}}"
+        apply(east, earlier)
+        self.assertEqual(apply(east, earlier), "no changes\n")
+        east.fails("apply", "-", stdin=earlier.replace("600000", "30"), saying="line 2: .*needs a unit")
+
+        document = east.run("export")
+        east.run("topic", "alter", "brief", "--retention-ms", "1d")
+        self.assertIn("retention.ms 86400000 -> 600000", apply(east, document))
+
     def test_deletes_only_when_asked(self):
         east = self.secure("east")
         delete_topics(east)
         self.add_shop(east)
-        nothing = "format: 1\nusers: {}\nacls: []\nquotas: []\ngroups: {}\n"
+        nothing = "format: 2\nusers: {}\nacls: []\nquotas: []\ngroups: {}\n"
         self.assertEqual(apply(east, nothing + "topics: {}"), "no changes\n")
         apply(east, nothing + "topics: {}", "--delete")
         self.assertEqual(east.run("export", "--only", "users,acls,quotas,groups"), nothing)
@@ -95,9 +124,10 @@ class ApplyTest(SitesTest):
         for entry in (
             "b: {configs: {retention.ms: soon}}",
             "wide: {partitions: 1}",
+            "wide: {configs: {retention.ms: 30}}",
             "b: {replication_factor: 3}",
             "b: [",
-            "b: {configs: {cleanup.policy: compact, local.retention.ms: 5}}",
+            "b: {configs: {cleanup.policy: compact, local.retention.ms: 5ms}}",
         ):
             east.fails(
                 "apply", self.lab.write("bad.yaml", f"topics:\n  a: {{}}\n  {entry}\n"), saying="bad.yaml: line 3: "
@@ -123,6 +153,34 @@ class ApplyTest(SitesTest):
         self.assertEqual(offsets(east, "billing"), {"orders": 8})
         apply(east, document, "--reset-offsets")
         self.assertEqual(offsets(east, "billing"), {"orders": 3})
+
+    def test_offsets_of_another_topic_with_that_name_change_nothing(self):
+        east = Cairn(self.lab, "east")
+        fill(east, "orders")
+        commit(east, "billing", "orders", 5)
+        document = east.run("export").replace("topics:\n", "topics:\n  new: {}\n", 1)
+        east.run("topic", "delete", "orders")
+        fill(east, "orders")
+
+        east.fails("apply", "-", stdin=document, saying="exported from another topic")
+        east.fails("apply", "-", "--reset-offsets", stdin=document, saying="exported from another topic")
+        east.fails("apply", "-", stdin=without_ids(document), saying="does not say which topic")
+        self.assertEqual(east.ends("new"), [])
+        self.assertEqual(east.run("consume", "orders", "--group", "billing"), "record\n" * 10)
+
+    def test_deleted_offsets_return_only_when_asked(self):
+        east, standby = Cairn(self.lab, "east"), Cairn(self.lab, "standby")
+        fill(east, "orders")
+        commit(east, "billing", "orders", 5)
+        document = east.run("export", "--only", "offsets")
+        east.run("group", "delete", "billing")
+        standby.run("mirror", "run", "--once", "--from", east.address, "orders")
+
+        for site in (east, standby):
+            apply(site, document)
+            self.assertEqual(offsets(site, "billing"), {})
+            apply(site, document, "--reset-offsets")
+            self.assertEqual(offsets(site, "billing"), {"orders": 5})
 
     def test_applying_an_export_twice_skips_no_record(self):
         west = Cairn(self.lab, "west")

@@ -6,15 +6,25 @@ import sys
 import unittest
 
 from harness import Cairn, Kafka
-from sites import SitesTest, apply
+from sites import SitesTest, apply, without_ids
 
 JARS = sys.argv.pop(1)
-EXPECTED = """format: 1
+EXPECTED = """format: 2
+partial: [topics, quotas, offsets]
 topics:
+  clicks:
+    partitions: 1
+    replication_factor: 1
+    configs:
+      delete.retention.ms: "60000ms"
+      retention.bytes: -1
+      retention.ms: 172800000
   orders:
     partitions: 2
     replication_factor: 1
     configs:
+      delete.retention.ms: "60000ms"
+      retention.bytes: -1
       retention.ms: 86400000
 users:
   shop: {}
@@ -43,10 +53,13 @@ class KafkaTest(SitesTest):
             settings=(
                 "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
                 "super.users=User:ANONYMOUS",
+                "log.retention.hours=48",
+                "log.cleaner.delete.retention.ms=60000",
             ),
         )
         tools, configs = "org.apache.kafka.tools", "org.apache.kafka.tools.ConfigCommand --alter --add-config"
         for command in (
+            f"{tools}.TopicCommand --create --topic clicks --partitions 1",
             (
                 f"{tools}.TopicCommand --create --topic orders --partitions 2 --config retention.ms=86400000 --config "
                 "min.insync.replicas=3"
@@ -70,7 +83,8 @@ class KafkaTest(SitesTest):
         cairn = Cairn(self.lab, "cairn")
         source = ("--from", kafka.address)
         done = cairn.attempt("export", *source)
-        self.assertEqual(done.stdout, EXPECTED, done.stderr)
+        self.assertEqual((done.returncode, without_ids(done.stdout)), (1, EXPECTED), done.stderr)
+        self.assertIn("topic_ids:\n  orders: ", done.stdout)
         self.assertRegex(done.stderr, "(?s)min.insync.replicas of topic orders.*quota of ip 127.0.0.9")
         cairn.fails("export", *source, "--password-verifiers", saying="does not reveal")
         standby = Cairn(self.lab, "standby")
@@ -79,7 +93,7 @@ class KafkaTest(SitesTest):
         standby.run("user", "set", "shop", "--new-password-file", self.login("shop")[-1])
         standby.run("mirror", "verify")
         apply(cairn, EXPECTED)
-        self.assertEqual(cairn.run("export").partition("acls:")[2], EXPECTED.partition("acls:")[2])
+        self.assertEqual(without_ids(cairn.run("export")).partition("acls:")[2], EXPECTED.partition("acls:")[2])
 
 
 if __name__ == "__main__":

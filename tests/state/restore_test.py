@@ -4,7 +4,7 @@ import unittest
 from datetime import UTC, datetime
 
 from harness import Cairn, wait_until
-from sites import SitesTest, commit, delete_topics, fill, offsets
+from sites import SitesTest, commit, delete_topics, fill, offsets, without_ids
 
 
 def begin_transaction(site, topic):
@@ -144,7 +144,7 @@ class AccessTest(StoreTest):
         self.assertIn("user shop cannot be created", west.run(*self.restore, "--access"))
         east.run(*self.backup, "--password-verifiers")
         west.run(*self.restore, "--access")
-        self.assertEqual(west.run("export", "--password-verifiers"), east.run("export", "--password-verifiers"))
+        self.assertEqual(*(without_ids(site.run("export", "--password-verifiers")) for site in (west, east)))
 
     def test_a_job_without_permissions_on_groups_succeeds_and_names_what_it_left_out(self):
         east, west = self.secure("east"), self.secure("west")

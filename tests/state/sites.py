@@ -63,6 +63,11 @@ def apply(site: Cairn, text: str, *flags: str) -> str:
     return site.run("apply", "-", *flags, stdin=text)
 
 
+def without_ids(document: str) -> str:
+    """An export without its topic IDs, which differ between clusters."""
+    return document.partition("topic_ids:\n")[0]
+
+
 def delete_topics(site: Cairn) -> None:
     """An aged cluster starts with topics, which a test of the whole state does not expect."""
     apply(site, "topics: {}", "--delete-topics")

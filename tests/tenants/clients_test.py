@@ -65,7 +65,7 @@ def all_protocols_and_nodes_are_listed(lab):
 
     assert listed(cairn, "--software", "RdKafka")
     misspelt = cairn.attempt("topic", "alter", "orders", "--config", "cairn.leader.racks=zone-1,zone-x")
-    assert misspelt.stderr.count("no node is in the rack") == 1, misspelt
+    assert (misspelt.returncode, misspelt.stderr.count('no node is in the rack "zone-x"')) == (2, 1), misspelt
 
     print("== a client's texts stay text")
     with connect_as(cairn.ports[1], b"evil\x1b[2J\n\xff"):

@@ -344,6 +344,7 @@ class TeamTest(NodeTest):
             self.bulk_topic,
             "--to",
             "earliest",
+            "--create",
             saying="no space",
         )
         self.assertEqual(self.kafka("shop").commit(name_of("shop-new"), self.shop_topic, "x" * 4000), 0)

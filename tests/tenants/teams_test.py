@@ -168,12 +168,11 @@ class QuotaTest(unittest.TestCase):
             lambda: teams.bulk.attempt("produce", "bulk-full-again", stdin="one\n").returncode == 0, "writes resume"
         )
 
-    def test_values_have_units_and_an_ambiguous_one_gets_a_warning_or_an_error(self):
+    def test_values_have_units_and_an_ambiguous_one_is_an_error(self):
         self.assertIn("grace_ms 5400000", teams.manage("cluster", "set", "--config", "grace_ms=1h30m"))
-        warned = teams.bulk.attempt("topic", "create", "bulk-sized", "--retention-bytes", "100Mb")
-        self.assertEqual((warned.returncode, warned.stderr.count("read as 100000000 bytes")), (0, 1))
-        rejected = teams.bulk.attempt("topic", "alter", "bulk-sized", "--retention-bytes", "1.000")
-        self.assertEqual((rejected.returncode, rejected.stderr.count("thousands")), (2, 1))
+        for size, cause in (("100Mb", "bits or bytes"), ("1.000", "thousands")):
+            rejected = teams.bulk.attempt("topic", "create", "bulk-sized", "--retention-bytes", size)
+            self.assertEqual((rejected.returncode, rejected.stderr.count(cause)), (2, 1))
 
     def test_a_team_at_its_quota_can_delete_keys(self):
         self.set("--topics", "bulk-keyed*", stored_bytes="1.5kB")

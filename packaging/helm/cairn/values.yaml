@@ -102,7 +102,7 @@ serviceAccount:
 envFrom: []
 
 # Other configuration keys (docs/ops/configuration.md). For example:
-#   default_retention_ms: 604800000
+#   default_retention_ms: 7d
 config: {}
 
 storage:

@@ -47,7 +47,7 @@ measure_archive() {
       "16"
   row "  its bytes / those of the logs" \
     "$(rounded "$(calc "$(metric cairn_archive_written_bytes_total) / $(logs_bytes)")")" "" ""
-  "$cairn" topic alter old --local-retention-bytes 0 >/dev/null
+  "$cairn" topic alter old --local-retention-bytes 0B >/dev/null
   until [[ $("$cairn" archive status old --output json | number log_start) -gt $((records * 9 / 10)) ]]; do
     sleep 0.2
   done
@@ -87,7 +87,7 @@ measure_hanging_bucket() {
   "$cairn" topic create old --segment-bytes 8388608 >/dev/null
   seq 3000000 | "$cairn" produce old >/dev/null
   "$cairn" archive flush >/dev/null
-  "$cairn" topic alter old --local-retention-bytes 0 >/dev/null
+  "$cairn" topic alter old --local-retention-bytes 0B >/dev/null
   until [[ $("$cairn" archive status old --output json | number log_start) -gt 2000000 ]]; do sleep 0.2; done
   for ((i = 0; i < runs; i++)); do
     quiet+=("$(consumer_p99)")

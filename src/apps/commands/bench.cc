@@ -244,7 +244,7 @@ void AddBenchFlags(CLI::App& command, BenchFlags& flags) {
       ->check(CLI::Range(size_t{0}, size_t{32} << 20))
       ->capture_default_str();
   AcceptUnits(command.add_option("--seconds", flags.seconds, "Duration of the measurement"),
-              base::unit::kSeconds, {.fraction = true})
+              base::unit::kSeconds)
       ->type_name("S")
       ->check(CLI::Range(0.1, 86'400.0))
       ->capture_default_str();

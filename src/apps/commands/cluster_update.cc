@@ -257,7 +257,7 @@ void AddClusterUpdateCommand(CLI::App& cluster, Chosen& chosen) {
   command->add_flag("--offline", flags->is_offline, "Only update the files")
       ->excludes("--rotate-gossip-key");
   AcceptUnits(command->add_option("--timeout", flags->timeout_s, "Limit of each wait for a node"),
-              base::unit::kSeconds, {.fraction = true})
+              base::unit::kSeconds)
       ->type_name("SECONDS")
       ->check(CLI::Range(0.001, 86'400.0))
       ->capture_default_str();

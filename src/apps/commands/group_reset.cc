@@ -1,7 +1,6 @@
 #include "apps/commands/group_reset.h"
 
 #include <CLI/CLI.hpp>
-#include <algorithm>
 #include <charconv>
 #include <iostream>
 #include <map>
@@ -31,6 +30,7 @@ struct GroupResetFlags {
   std::string to;
   bool dry_run = false;
   bool force = false;
+  bool creates = false;
 
   bool json() const { return client.output == OutputFormat::kJson; }
 };
@@ -38,6 +38,7 @@ struct GroupResetFlags {
 absl::StatusOr<GroupReset> ReadReset(const GroupResetFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const StartPosition position,
                          ParseStartAt("--to", flags.to, absl::Now(), absl::LocalTimeZone()));
+  CAIRN_RETURN_IF_ERROR(CheckIsNotInFuture("--to", position, absl::Now()));
   if (!position.note.empty()) std::cerr << "--to " << position.note << '\n';
   const size_t colon = flags.topic.find(':');
   GroupReset reset{.group = flags.group,
@@ -75,33 +76,37 @@ absl::StatusOr<GroupReset> ReadReset(const GroupResetFlags& flags) {
   return reset;
 }
 
-// The node moves an offset beyond the log to its end, which would skip the backlog of a user who
-// meant a time.
-absl::Status CheckIsNoUnixTime(GroupAdmin& admin, GroupReset reset) {
-  const auto number = static_cast<uint64_t>(reset.value);
-  if (reset.to != GroupReset::To::kOffset || !LooksLikeUnixTime(number)) return absl::OkStatus();
+// The node moves an offset outside the log to its start or end, which would repeat or skip the
+// backlog of a user who mistyped it, meant a time, or meant another partition.
+absl::Status CheckOffsetIsInLog(GroupAdmin& admin, GroupReset reset) {
+  if (reset.to != GroupReset::To::kOffset) return absl::OkStatus();
+  const auto wanted = static_cast<uint64_t>(reset.value);
 
   reset.dry_run = true;
   CAIRN_ASSIGN_OR_RETURN(const auto offsets, admin.ResetOffsets(reset));
-  const auto reaches_it = [number](const PartitionOffset& one) { return one.offset >= number; };
-  if (std::ranges::any_of(offsets, reaches_it)) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      base::StrCat("--to ", number, " is beyond the end of the log", UnixTimeAdvice(number)));
-}
-
-bool IsClamped(const GroupReset& reset, const PartitionOffset& result) {
-  return reset.to == GroupReset::To::kOffset && result.offset != static_cast<uint64_t>(reset.value);
-}
-
-void WarnOfClamping(const GroupReset& reset, const std::vector<PartitionOffset>& offsets) {
   for (const PartitionOffset& one : offsets) {
-    if (!IsClamped(reset, one)) continue;
-    const bool is_beyond = one.offset < static_cast<uint64_t>(reset.value);
-    std::cerr << "warning: offset " << WithCommas(static_cast<uint64_t>(reset.value))
-              << (is_beyond ? " is beyond the end of " : " is before the start of ") << one.topic
-              << '/' << one.partition << ", so " << (is_beyond ? "the end" : "the start")
-              << " is used\n";
+    if (one.offset == wanted) continue;
+    const bool is_beyond = one.offset < wanted;
+    return absl::InvalidArgumentError(base::StrCat(
+        "offset ", wanted, is_beyond ? " is beyond the end of " : " is before the start of ",
+        one.topic, "/", one.partition, ", which is ", one.offset, "; use --to ",
+        is_beyond ? "latest" : "earliest", " for that",
+        offsets.size() > 1 ? ", or select one partition with --topic TOPIC:PARTITION" : "",
+        is_beyond ? UnixTimeAdvice(wanted) : ""));
   }
+  return absl::OkStatus();
+}
+
+// A reset of a mistyped name would create a group, and leave the intended one as it is.
+absl::Status CheckGroupExists(const std::string& group, const absl::Status& described) {
+  if (described.ok()) return described;
+  if (absl::IsNotFound(described)) {
+    return absl::NotFoundError(
+        base::StrCat("there is no group ", Printable(group),
+                     "; `cairn group list` shows the existing ones, and --create creates it"));
+  }
+  return {described.code(), base::StrCat("cannot tell whether the group exists: ",
+                                         described.message(), "; --create skips this check")};
 }
 
 // The committed offsets in `topic`, by partition. Nullopt if the group could not be described.
@@ -128,7 +133,6 @@ void PrintResetJson(const GroupReset& reset, const std::vector<PartitionOffset>&
       row["previous_offset"] = before == previous->end() ? nlohmann::ordered_json()
                                                          : nlohmann::ordered_json(before->second);
     }
-    if (IsClamped(reset, one)) row["clamped"] = true;
     rows.push_back(std::move(row));
   }
   std::cout << base::DumpJson(nlohmann::ordered_json{
@@ -153,8 +157,10 @@ void PrintResetText(const GroupReset& reset, const std::vector<PartitionOffset>&
 
 absl::Status ResetGroup(GroupAdmin& admin, const GroupResetFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const GroupReset reset, ReadReset(flags));
-  CAIRN_RETURN_IF_ERROR(CheckIsNoUnixTime(admin, reset));
+  CAIRN_RETURN_IF_ERROR(CheckOffsetIsInLog(admin, reset));
   const absl::StatusOr<GroupInfo> before = admin.DescribeGroup(flags.group);
+  if (!flags.creates) CAIRN_RETURN_IF_ERROR(CheckGroupExists(flags.group, before.status()));
+
   CAIRN_ASSIGN_OR_RETURN(const auto offsets, admin.ResetOffsets(reset));
   const PreviousOffsets previous = OffsetsIn(before, reset.topic);
   if (flags.json()) {
@@ -162,15 +168,10 @@ absl::Status ResetGroup(GroupAdmin& admin, const GroupResetFlags& flags) {
     return absl::OkStatus();
   }
 
-  if (absl::IsNotFound(before.status())) {
-    std::cerr << "warning: this " << (flags.dry_run ? "would create" : "created")
-              << " the new group " << Printable(flags.group)
-              << "; `cairn group list` shows the existing ones\n";
-  } else if (!before.ok()) {
+  if (!previous) {
     std::cerr << "warning: the previous offsets are unknown: "
               << OneLine(base::StdView(before.status().message())) << '\n';
   }
-  WarnOfClamping(reset, offsets);
   PrintResetText(reset, offsets, previous);
   return absl::OkStatus();
 }
@@ -191,6 +192,7 @@ void AddGroupResetCommand(CLI::App& group, Chosen& chosen) {
                    "partition, an age (1h), or a date or time")
       ->type_name("POSITION")
       ->required();
+  reset->add_flag("--create", flags->creates, "Create the group if it does not exist");
   reset->add_flag("--force", flags->force,
                   "Reset a queue although it has workers; they lose their jobs");
   reset->add_flag("--dry-run", flags->dry_run, "Show the changes without applying them");

@@ -91,7 +91,7 @@ void AddMirrorCommand(CLI::App& app, Chosen& chosen) {
       RunMirror);
   CLI::Option* const once = AddCopyFlags(*run, *run_flags);
   AddNumber(*run, "--rate", run_flags->rate, base::unit::kBytesPerSecond,
-            "Limit the bytes per second that are read from the source", {.whole_with_unit = true});
+            "Limit the bytes per second that are read from the source");
   run->add_flag(
       "--keep-all", run_flags->keep_all,
       "Disable retention, and keep records that the source deletes. Later runs continue to do so");

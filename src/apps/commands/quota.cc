@@ -197,7 +197,7 @@ void AddQuotaCommand(CLI::App& app, Chosen& chosen) {
       limit->type_name("BYTES");
       unit = key.ends_with("_rate") ? base::unit::kBytesPerSecond : base::unit::kBytes;
     }
-    AcceptUnits(limit, unit, {.whole_with_unit = true, .per_second = true, .fraction = true});
+    AcceptUnits(limit, unit);
     remove.first->add_flag(option.flag, remove.second->removed[i], base::StrCat("Remove ", key));
   }
   AddAdminSubcommand<QuotaFlags>(*quota, chosen, "list", "List the quotas and their usage",

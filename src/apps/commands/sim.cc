@@ -62,7 +62,7 @@ void AddSimCommand(CLI::App& app, Chosen& chosen) {
       ->check(CLI::Range(1, 15));
   AcceptUnits(
       command->add_option("--hours", flags->hours, "Simulated hours of fault injection per seed"),
-      base::unit::kHours, {.fraction = true})
+      base::unit::kHours)
       ->type_name("HOURS")
       ->check(CLI::Range(0.0, 1000.0))
       ->capture_default_str();

@@ -7,6 +7,7 @@
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "apps/access/remaining_access.h"
 #include "apps/command.h"
@@ -21,7 +22,7 @@
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "base/text_encoding.h"
-#include "client/mirror_calls.h"
+#include "client/mirror_target.h"
 #include "state/document.h"
 #include "state/written_state.h"
 
@@ -41,12 +42,14 @@ struct StateFlags {
   // Of export.
   SourceFlags source;
   bool with_verifiers = false;
+  bool allows_partial = false;
   // Of apply.
   std::string file;
   bool dry_run = false;
   bool deletes = false;
   bool deletes_topics = false;
   bool resets_offsets = false;
+  bool trusts_offsets = false;
   bool yes = false;
 
   state::Sections Select(state::Sections sections) const {
@@ -65,7 +68,9 @@ void PrintStateWarnings(const std::vector<std::string>& warnings) {
 }
 
 absl::StatusOr<state::StateReading> ReadForExport(const StateFlags& flags) {
-  const state::StateRequest request{flags.Select(state::AllSections()), flags.with_verifiers};
+  const state::StateRequest request{.sections = flags.Select(state::AllSections()),
+                                    .with_verifiers = flags.with_verifiers,
+                                    .detects_hidden_topics = true};
   CAIRN_ASSIGN_OR_RETURN(const SourceFlags source, WithProfile(flags.source));
   if (source.address.empty()) {
     CAIRN_ASSIGN_OR_RETURN(const auto client, Connect(flags.client));
@@ -78,12 +83,38 @@ absl::StatusOr<state::StateReading> ReadForExport(const StateFlags& flags) {
   return SourceState(source, access).Read(request);
 }
 
+std::set<std::string> ConsumedTopics(const state::ClusterState& state) {
+  std::set<std::string> consumed;
+  if (!state.offsets) return consumed;
+  for (const auto& [group, offsets] : *state.offsets) {
+    for (const auto& [place, committed] : offsets) consumed.insert(place.first);
+  }
+  return consumed;
+}
+
 absl::Status ExportState(const StateFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(state::StateReading read, ReadForExport(flags));
   PrintStateWarnings(read.warnings);
+  if (!read.doubt.empty()) {
+    std::cerr << "note: the export is marked as partial, because topics may be hidden from this "
+                 "user: "
+              << base::Printable(read.doubt) << '\n';
+  }
+
+  const std::set<std::string> consumed = ConsumedTopics(read.state);
+  std::erase_if(read.topic_ids, [&](const auto& topic) { return !consumed.contains(topic.first); });
   EscapeQuotaPatterns(read.state);
-  std::cout << state::WriteDocument({.state = std::move(read.state)}) << std::flush;
-  return std::cout ? absl::OkStatus() : absl::DataLossError("cannot write to standard output");
+  std::cout << state::WriteDocument({.format = state::kExportFormat,
+                                     .state = std::move(read.state),
+                                     .partial = std::move(read.partial),
+                                     .topic_ids = std::move(read.topic_ids)})
+            << std::flush;
+  if (!std::cout) return absl::DataLossError("cannot write to standard output");
+
+  if (read.warnings.empty() || flags.allows_partial) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the export is incomplete; select other sections with --only, or accept it with "
+      "--allow-partial");
 }
 
 // With a reason, the exit status is 1 and not that of a usage error.
@@ -117,14 +148,46 @@ absl::StatusOr<state::Document> ReadStateFile(const std::string& path) {
   return state::ReadDocument(text, state::ConfigCheck::kValidate);
 }
 
-using WritableLogs = std::map<std::string, std::vector<state::LogSpan>>;
+using TargetTopics = std::map<std::string, state::TargetTopic>;
 
-// `logs` gets the consumed topics as they will be after the changes. It omits mirror topics, whose
-// missing records are on their way.
+// The topics on which `wanted` has offsets, as they will be after the changes.
+absl::StatusOr<TargetTopics> ReadTargetTopics(const std::shared_ptr<Client>& client,
+                                              const state::ClusterState& wanted,
+                                              state::LogEnds& log_ends) {
+  const std::set<std::string> consumed = ConsumedTopics(wanted);
+  TargetTopics targets;
+  if (consumed.empty()) return targets;
+  for (const std::string& name : consumed) {
+    if (!wanted.topics || !wanted.topics->contains(name)) continue;
+    targets[name].partitions.resize(static_cast<size_t>(wanted.topics->at(name).partitions));
+  }
+
+  CAIRN_ASSIGN_OR_RETURN(const auto topics, client::MirrorTarget(client).ListTopics());
+  for (const broker::TopicInfo& topic : topics) {
+    if (!consumed.contains(topic.name)) continue;
+    state::TargetTopic& target = targets[topic.name];
+    target.id = topic.id.ToString();
+    if (const auto& mirror = topic.settings.mirror) {
+      target.source_id = mirror->source_topic_id;
+      target.is_mirroring = !mirror->is_promoted();
+      target.promoted_ends = mirror->promoted_ends;
+    }
+
+    const TopicInfo info{
+        .name = topic.name, .id = target.id, .partition_count = topic.partition_count};
+    CAIRN_ASSIGN_OR_RETURN(const auto ranges, ReadLeaderRanges(client, info));
+    target.partitions.resize(std::max(target.partitions.size(), ranges.size()));
+    for (size_t i = 0; i < ranges.size(); ++i) {
+      target.partitions[i] = {ranges[i].start, ranges[i].end};
+      log_ends[topic.name].push_back(ranges[i].end);
+    }
+  }
+  return targets;
+}
+
 absl::StatusOr<state::PlanOptions> OptionsForApply(const std::shared_ptr<Client>& client,
                                                    const StateFlags& flags,
-                                                   const state::ClusterState& wanted,
-                                                   WritableLogs& logs) {
+                                                   const state::ClusterState& wanted) {
   state::PlanOptions options{.deletes = flags.deletes,
                              .deletes_topics = flags.deletes_topics,
                              .protects_queues = true,
@@ -136,36 +199,23 @@ absl::StatusOr<state::PlanOptions> OptionsForApply(const std::shared_ptr<Client>
     CAIRN_ASSIGN_OR_RETURN(const ClusterInfo cluster, admin.DescribeCluster(topics.front().name));
     options.nodes = static_cast<int32_t>(cluster.nodes.size());
   }
-  if (!wanted.offsets) return options;
-  std::set<std::string> consumed;
-  for (const auto& [group, offsets] : *wanted.offsets) {
-    for (const auto& [place, committed] : offsets) consumed.insert(place.first);
-  }
-  for (const std::string& name : consumed) {
-    if (wanted.topics && wanted.topics->contains(name))
-      logs[name].resize(static_cast<size_t>(wanted.topics->at(name).partitions));
-  }
-  for (const TopicInfo& topic : topics) {
-    if (!consumed.contains(topic.name)) continue;
-    CAIRN_ASSIGN_OR_RETURN(const auto ranges, ReadLeaderRanges(client, topic));
-    std::vector<state::LogSpan>& spans = logs[topic.name];
-    spans.resize(std::max(spans.size(), ranges.size()));
-    for (size_t i = 0; i < ranges.size(); ++i) {
-      spans[i] = {ranges[i].start, ranges[i].end};
-      options.log_ends[topic.name].push_back(ranges[i].end);
-    }
-  }
-  CAIRN_ASSIGN_OR_RETURN(const client::Mirrors mirrors, client::ListMirrors(client->impl()));
-  for (const auto& [name, mirror] : mirrors.topics) {
-    if (!mirror.promoted) logs.erase(name);
-  }
-  if (flags.resets_offsets) options.replaces_offsets = std::move(consumed);
+  if (flags.resets_offsets) options.replaces_offsets = ConsumedTopics(wanted);
   return options;
+}
+
+// Those of `sections` whose unlisted entries the flags delete.
+state::Sections PrunedSections(const StateFlags& flags, state::Sections sections) {
+  std::erase_if(sections, [&](state::Section section) {
+    if (section == state::Section::kTopics && flags.deletes_topics) return false;
+    return section == state::Section::kOffsets || !flags.deletes;
+  });
+  return sections;
 }
 
 absl::StatusOr<state::Plan> PlanForApply(const std::shared_ptr<Client>& client,
                                          const StateFlags& flags, state::Document document) {
   const state::Sections sections = flags.Select(SectionsOf(document.state));
+  CAIRN_RETURN_IF_ERROR(CheckIsComplete(document, PrunedSections(flags, sections)));
   CAIRN_ASSIGN_OR_RETURN(const state::StateReading current, ReadCairnState(client, {sections}));
   if (SectionsOf(current.state) != sections) {
     return absl::FailedPreconditionError(base::StrCat("cannot compare the file with the cluster (",
@@ -178,9 +228,14 @@ absl::StatusOr<state::Plan> PlanForApply(const std::shared_ptr<Client>& client,
   if (!current.state.quotas) document.state.quotas.reset();
   if (const absl::Status status = ResolveQuotaPatterns(current.state, document); !status.ok())
     return InvalidStateFile(flags, status.message());
-  WritableLogs logs;
-  CAIRN_ASSIGN_OR_RETURN(const auto options, OptionsForApply(client, flags, document.state, logs));
-  const auto rewound = RewindForeignOffsets(current.state, logs, document.state);
+  if (const absl::Status status = CheckBareNumbers(current.state, document); !status.ok())
+    return InvalidStateFile(flags, status.message());
+
+  CAIRN_ASSIGN_OR_RETURN(auto options, OptionsForApply(client, flags, document.state));
+  CAIRN_ASSIGN_OR_RETURN(const TargetTopics targets,
+                         ReadTargetTopics(client, document.state, options.log_ends));
+  const state::OffsetChoice choice{.resets = flags.resets_offsets, .trusts = flags.trusts_offsets};
+  CAIRN_ASSIGN_OR_RETURN(const auto fitted, FitOffsets(current.state, targets, choice, document));
   const auto literal = FindLiteralPatterns(document.state);
   state::Plan plan = MakePlan(current.state, document.state, options);
   if (!plan.rejected.empty()) {
@@ -188,7 +243,7 @@ absl::StatusOr<state::Plan> PlanForApply(const std::shared_ptr<Client>& client,
     return InvalidStateFile(flags, base::StrCat("line ", document.lines[first.subject], ": ",
                                                 first.subject, ": ", first.why));
   }
-  for (const auto* lines : {&rewound, &literal, &current.warnings})
+  for (const auto* lines : {&fitted, &literal, &current.warnings})
     plan.warnings.insert(plan.warnings.begin(), lines->begin(), lines->end());
   return plan;
 }
@@ -284,6 +339,8 @@ void AddExportCommand(CLI::App& app, Chosen& chosen) {
       "export", "Print the topics, users, ACLs, quotas and consumer groups of a cluster as YAML");
   command->add_flag("--password-verifiers", flags->with_verifiers,
                     "Include the users' SCRAM credentials. Requires a super user");
+  command->add_flag("--allow-partial", flags->allows_partial,
+                    "Exit with status 0 even if something is left out");
   AddSourceFlags(*command, flags->source);
   // The variable of a mirror must not change which cluster is exported.
   command->get_option("--from-profile")->envname("");
@@ -307,7 +364,10 @@ void AddApplyCommand(CLI::App& app, Chosen& chosen) {
   command->add_flag("--delete-topics", flags->deletes_topics,
                     "Delete the topics that the file does not list, with their records");
   command->add_flag("--reset-offsets", flags->resets_offsets,
-                    "Also replace offsets that a group has already committed");
+                    "Set the groups back to the file's offsets, even where they have committed "
+                    "others or theirs have expired");
+  command->add_flag("--trust-offsets", flags->trusts_offsets,
+                    "Set offsets on topics that have the exported records under another topic ID");
   AddYesFlag(*command, flags->yes);
   FinishStateCommand(*command, chosen, flags, ApplyStateFile);
 }

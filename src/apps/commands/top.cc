@@ -295,12 +295,10 @@ absl::Status Print(const TopFlags& flags, absl::Duration interval, SortKey sort,
 }
 
 absl::StatusOr<absl::Duration> ParseInterval(const std::string& text) {
-  const auto seconds = base::ParseQuantity(text, base::unit::kSeconds,
-                                           {.fraction = true, .fraction_with_unit = true});
+  const auto seconds = base::ParseQuantity(text, base::unit::kSeconds);
   if (!seconds.ok())
     return absl::InvalidArgumentError(base::StrCat("--interval ", seconds.status().message()));
-  if (!seconds->warning.empty()) std::cerr << "warning: --interval: " << seconds->warning << '\n';
-  const absl::Duration interval = absl::Seconds(static_cast<double>(seconds->value));
+  const absl::Duration interval = absl::Seconds(static_cast<double>(*seconds));
   if (interval < kMinInterval || interval > kMaxInterval) {
     return absl::InvalidArgumentError(base::StrCat(
         "--interval '", text, "' is not a duration between 100ms and 1h, such as 2s, 500ms or 2"));

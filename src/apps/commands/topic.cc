@@ -59,9 +59,12 @@ void TakeConfig(const CLI::App& command, std::string_view argument, TopicSetting
   }
   std::string value(argument.substr(equals + 1));
   if (const auto unit = base::UnitOfSetting(name)) {
-    // The Kafka protocol has no units. The node rejects any other value that is not a number.
     const auto number = base::ParseWholeQuantity(value, *unit);
-    if (number.ok()) value = base::StrCat(*number);
+    const absl::Status valid = number.ok() ? base::CheckUnitIsGiven(name, value) : number.status();
+    if (!valid.ok()) {
+      throw CLI::ValidationError("--config", base::StrCat(name, ": ", valid.message()));
+    }
+    value = base::StrCat(*number);  // the protocols have no units
   }
   if (!settings.kafka_configs.emplace(name, value).second) {
     throw CLI::ValidationError("--config", base::StrCat(name, " is given twice"));
@@ -73,7 +76,7 @@ void AddSettings(CLI::App& command, TopicSettings& settings) {
     AddNumber(command, name, value, base::unit::kMilliseconds, what);
   };
   const auto size = [&](const char* name, std::optional<int64_t>& value, const char* what) {
-    AddNumber(command, name, value, base::unit::kBytes, what, {.whole_with_unit = true});
+    AddNumber(command, name, value, base::unit::kBytes, what);
   };
   size("--retention-bytes", settings.retention_bytes,
        "Delete the oldest records when a partition exceeds this size; -1 for no limit");
@@ -90,7 +93,8 @@ void AddSettings(CLI::App& command, TopicSettings& settings) {
        "always accepted");
   command.footer(
       "Durations are in milliseconds unless they have a unit: 90s, 15m, 12h, 7d.\nSizes are in "
-      "bytes unless they have a unit: 500MB, 10GiB.");
+      "bytes unless they have a unit: 500MB, 10GiB.\nA retention below 1h or 1MB requires its "
+      "unit.");
   command
       .add_option(
           "--cleanup-policy", settings.cleanup_policy,
@@ -109,7 +113,7 @@ void AddSettings(CLI::App& command, TopicSettings& settings) {
           [&command, &settings](const std::vector<std::string>& arguments) {
             for (const std::string& argument : arguments) TakeConfig(command, argument, settings);
           },
-          "Set a Kafka topic config, such as delete.retention.ms=3600000; may be repeated")
+          "Set a Kafka topic config, such as delete.retention.ms=1h; may be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
 }
@@ -235,33 +239,29 @@ absl::StatusOr<TopicInfo> WarnOfTwoReplicas(absl::StatusOr<TopicInfo> topic) {
   return topic;
 }
 
-// "--retention-ms 7" was probably meant as days.
-void WarnOfShortRetention(const TopicFlags& flags) {
-  const int64_t ms = flags.topic.settings.retention_ms.value_or(0);
-  if (ms <= 0 || ms >= 1000 || flags.client.output == OutputFormat::kJson) return;
-  std::cerr << "warning: records expire after " << ms << " ms; for days, use --retention-ms " << ms
-            << "d\n";
-}
-
-// The cluster accepts any rack, because its nodes may come later.
-void WarnOfUnknownRacks(Admin& admin, const TopicFlags& flags) {
+// The cluster accepts any rack, because its nodes may come later. A mistyped one has no effect.
+absl::Status CheckLeaderRacks(Admin& admin, const TopicFlags& flags) {
   const auto& configs = flags.topic.settings.kafka_configs;
   const auto racks = configs.find(std::string(broker::kLeaderRacksConfig));
-  if (racks == configs.end()) return;
-  const auto cluster = admin.DescribeCluster();
-  if (!cluster.ok()) return;  // the user may not see the nodes
+  if (racks == configs.end()) return absl::OkStatus();
+  // Asking about an existing topic needs no permission on the cluster. `create` names none.
+  const auto cluster = admin.DescribeCluster(flags.topic.name);
+  if (absl::IsPermissionDenied(cluster.status())) return absl::OkStatus();
+  CAIRN_RETURN_IF_ERROR(cluster.status());
 
   for (const std::string_view rack : base::ItemsOf(racks->second, ",")) {
     const auto is_in_rack = [rack](const auto& node) { return node.rack == rack; };
     if (std::ranges::any_of(cluster->nodes, is_in_rack)) continue;
-    std::cerr << "warning: no node is in the rack \"" << rack << "\", so it gets no leader\n";
+    return absl::InvalidArgumentError(
+        base::StrCat("no node is in the rack \"", Printable(rack),
+                     "\"; correct the name, or first add a node with that --rack"));
   }
+  return absl::OkStatus();
 }
 
 // Tries every name while the cluster answers, and returns the first error.
 absl::Status CreateTopics(Admin& admin, const TopicFlags& flags) {
-  WarnOfShortRetention(flags);
-  WarnOfUnknownRacks(admin, flags);
+  CAIRN_RETURN_IF_ERROR(CheckLeaderRacks(admin, flags));
   absl::Status result;
   NewTopic topic = flags.topic;
   for (const std::string& name : flags.names) {
@@ -281,6 +281,7 @@ absl::StatusOr<RecordDeletion> ReadDeletion(const TopicFlags& flags) {
   const std::string& text = flags.before == "end" ? "latest" : flags.before;
   CAIRN_ASSIGN_OR_RETURN(const StartPosition position,
                          ParseStartAt("--before", text, absl::Now(), absl::LocalTimeZone()));
+  CAIRN_RETURN_IF_ERROR(CheckIsNotInFuture("--before", position, absl::Now()));
   if (!position.note.empty()) std::cerr << "--before " << position.note << '\n';
   if (position.last > 0 || position.at.kind == StartAt::Kind::kLatest) {
     deletion.before = RecordDeletion::Before::kLast;
@@ -368,9 +369,8 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
 
   auto [alter, alter_flags] = AddAdminSubcommand<TopicFlags>(
       *topic, chosen, "alter", "Change a topic's settings",
-      [](Admin& admin, const TopicFlags& flags) {
-        WarnOfShortRetention(flags);
-        WarnOfUnknownRacks(admin, flags);
+      [](Admin& admin, const TopicFlags& flags) -> absl::Status {
+        CAIRN_RETURN_IF_ERROR(CheckLeaderRacks(admin, flags));
         const auto altered = admin.AlterTopic(flags.topic.name, flags.topic.settings,
                                               flags.replication_factor, flags.partition_count);
         return PrintOr(flags.replication_factor ? WarnOfTwoReplicas(altered) : altered,

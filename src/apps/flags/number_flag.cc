@@ -1,26 +1,23 @@
 #include "apps/flags/number_flag.h"
 
 #include <charconv>
-#include <iostream>
 
 #include "absl/strings/str_format.h"
 #include "base/strings.h"
 
 namespace cairn::apps {
 
-CLI::Option* AcceptUnits(CLI::Option* option, const base::QuantityUnit& unit,
-                         base::ReleasedForms released, Fractions fractions) {
-  const auto read = [name = option->get_name(), unit, released,
-                     fractions](std::string& text) -> std::string {
+CLI::Option* AcceptUnits(CLI::Option* option, const base::QuantityUnit& unit, Fractions fractions) {
+  const auto read = [name = option->get_name(), unit, fractions](std::string& text) -> std::string {
     if (text.empty()) return "";  // the option decides what that means
-    const auto quantity = base::ParseQuantity(text, unit, released);
-    if (!quantity.ok()) return std::string(quantity.status().message());
-    const absl::Status whole = CheckWhole(text, *quantity, unit);
+    const auto value = base::ParseQuantity(text, unit);
+    if (!value.ok()) return std::string(value.status().message());
+    const absl::Status whole = CheckWhole(text, *value, unit);
     if (!whole.ok() && fractions == Fractions::kRejected) return std::string(whole.message());
-    if (!quantity->warning.empty())
-      std::cerr << "warning: " << name << ": " << quantity->warning << '\n';
-    text = whole.ok() ? absl::StrFormat("%.0f", quantity->value)
-                      : absl::StrFormat("%.18g", quantity->value);
+    const absl::Status clear = base::CheckUnitIsGiven(name, text);
+    if (!clear.ok()) return std::string(clear.message());
+
+    text = whole.ok() ? absl::StrFormat("%.0f", *value) : absl::StrFormat("%.18g", *value);
     return "";
   };
   return option->transform(CLI::Validator(read, ""));

@@ -21,10 +21,10 @@ namespace cairn::apps {
 // [least, most].
 std::string ReadAsDecimal(std::string& text, int64_t least, uint64_t most);
 
-// Lets an option take a unit (base/quantity.h), and prints the warning about an ambiguous value.
+// Lets an option take a unit (base/quantity.h), and requires one for a small retention.
 enum class Fractions : uint8_t { kRejected, kAllowed };
 CLI::Option* AcceptUnits(CLI::Option* option, const base::QuantityUnit& unit,
-                         base::ReleasedForms released, Fractions fractions = Fractions::kAllowed);
+                         Fractions fractions = Fractions::kAllowed);
 
 // What an option holds: the number itself, or that of an optional or of a list.
 template <typename Value>
@@ -50,10 +50,9 @@ CLI::Option* AddNumber(CLI::App& command, const std::string& name, Number& value
 // The same for a size, a rate or a duration.
 template <typename Number>
 CLI::Option* AddNumber(CLI::App& command, const std::string& name, Number& value,
-                       const base::QuantityUnit& unit, const std::string& help,
-                       base::ReleasedForms released = {}) {
+                       const base::QuantityUnit& unit, const std::string& help) {
   // The transformation that is added last runs first.
-  return AcceptUnits(AddNumber(command, name, value, help), unit, released, Fractions::kRejected)
+  return AcceptUnits(AddNumber(command, name, value, help), unit, Fractions::kRejected)
       ->type_name(unit.kind == base::QuantityUnit::Kind::kDuration ? "MS" : "BYTES");
 }
 

@@ -29,7 +29,7 @@ cairn consume prices -k SKU-1 -o json
 cairn consume orders -g billing -n 100
 cairn consume mails --queue mailers -f --exec ./send-mail
 cairn topic create orders -p 6 --retention-ms 30d
-cairn topic create prices --cleanup-policy compact -c delete.retention.ms=3600000
+cairn topic create prices --cleanup-policy compact -c delete.retention.ms=1h
 cairn topic alter orders --retention-bytes 10GB
 cairn topic delete-records orders --before 7d
 cairn topic list --profile prod

@@ -17,14 +17,13 @@ bool ParseInteger(std::string_view text, int64_t& value) {
 }
 
 // "90s", "1h30m", "7d". Milliseconds are none: "42ms" is a time.
-std::optional<base::Quantity> ParseAgeMs(std::string_view text) {
+std::optional<long double> ParseAgeMs(std::string_view text) {
   // A number alone is an offset.
   if (text.empty() || !absl::ascii_isdigit(static_cast<unsigned char>(text.front())) ||
       base::ParseQuantity(text, base::unit::kNumber).ok()) {
     return std::nullopt;
   }
-  const auto age =
-      base::ParseQuantity(text, base::unit::kMilliseconds, {.fraction_with_unit = true});
+  const auto age = base::ParseQuantity(text, base::unit::kMilliseconds);
   return age.ok() ? std::optional(*age) : std::nullopt;
 }
 
@@ -60,6 +59,19 @@ std::string UnixTimeAdvice(uint64_t number) {
   return base::StrCat("; a number alone is an offset, so write the Unix time as ", *ms, "ms");
 }
 
+absl::Status CheckIsNotInFuture(std::string_view flag, const StartPosition& position,
+                                absl::Time now) {
+  // Covers time zones, and tomorrow's date for "up to and including today".
+  constexpr absl::Duration kTolerance = absl::Hours(24);
+  if (position.at.kind != StartAt::Kind::kTimestamp) return absl::OkStatus();
+  const absl::Time time = absl::FromUnixMillis(position.at.value);
+  if (time <= now + kTolerance) return absl::OkStatus();
+
+  return absl::InvalidArgumentError(base::StrCat(
+      flag, " ", absl::FormatTime(absl::RFC3339_sec, time, absl::UTCTimeZone()),
+      " is in the future; correct the time, or write `latest` for the end of the log"));
+}
+
 absl::StatusOr<StartPosition> ParseStartAt(std::string_view flag, std::string_view text,
                                            absl::Time now, absl::TimeZone zone) {
   if (text == "earliest") return StartPosition{.at = StartAt::Earliest()};
@@ -77,10 +89,9 @@ absl::StatusOr<StartPosition> ParseStartAt(std::string_view flag, std::string_vi
     return StartPosition{.at = StartAt::Timestamp(number)};
   }
   if (const auto age = ParseAgeMs(text)) {
-    const absl::Time then = now - absl::Milliseconds(static_cast<double>(age->value));
+    const absl::Time then = now - absl::Milliseconds(static_cast<double>(*age));
     // What is older than the epoch has no time that a record could have.
-    return StartPosition{.at = StartAt::Timestamp(std::max(int64_t{0}, absl::ToUnixMillis(then))),
-                         .note = age->warning};
+    return StartPosition{.at = StartAt::Timestamp(std::max(int64_t{0}, absl::ToUnixMillis(then)))};
   }
   absl::Time time;
   if (absl::ParseTime(absl::RFC3339_full, base::AbslView(text), &time, nullptr)) {

@@ -26,6 +26,11 @@ struct StartPosition {
 absl::StatusOr<StartPosition> ParseStartAt(std::string_view flag, std::string_view text,
                                            absl::Time now, absl::TimeZone zone);
 
+// For a command that deletes or skips the records before `position`, where a mistyped year would
+// affect all of them. Errors: INVALID_ARGUMENT for a time more than a day after `now`.
+absl::Status CheckIsNotInFuture(std::string_view flag, const StartPosition& position,
+                                absl::Time now);
+
 // Whether `number` is a time from 2001 to 2096 in seconds, milliseconds, microseconds or
 // nanoseconds since the Unix epoch.
 bool LooksLikeUnixTime(uint64_t number);

@@ -54,6 +54,16 @@ TEST_F(StartPositionTest, ATimeWithoutAZoneIsThatOfTheMachineAndIsTold) {
   EXPECT_THAT(Parse("2026-11-22T10:00:00")->note, HasSubstr("2026-11-22T10:00:00+02:00"));
 }
 
+TEST_F(StartPositionTest, RejectsAnAmbiguousAgeAndATimeInTheFuture) {
+  EXPECT_FALSE(Parse("1.000h").ok());
+  for (const char* text : {"2062-11-22", "1795341600000000ms"}) {
+    EXPECT_THAT(CheckIsNotInFuture("--to", *Parse(text), now_).ToString(), HasSubstr("future"));
+  }
+  for (const char* text : {"2026-11-23", "1h", "latest", "1795341600000000"}) {
+    EXPECT_EQ(CheckIsNotInFuture("--to", *Parse(text), now_), absl::OkStatus()) << text;
+  }
+}
+
 TEST_F(StartPositionTest, TheLastRecordsAreCountedInEachPartition) {
   EXPECT_EQ(Parse("-10")->last, 10u);
   EXPECT_EQ(Parse("42")->last, 0u);

@@ -1,6 +1,7 @@
 #include "apps/state/cairn_state.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "apps/admin/while_unavailable.h"
@@ -41,32 +42,69 @@ class CairnStateReader {
   absl::StatusOr<state::StateReading> Read() && {
     using state::Section;
     const auto wants = [&](Section section) { return request_.sections.contains(section); };
-    if (wants(Section::kAcls)) CAIRN_RETURN_IF_ERROR(read_.Tolerate("the ACLs", Acls()));
-    if (wants(Section::kUsers)) {
-      CAIRN_RETURN_IF_ERROR(request_.with_verifiers ? Users()
-                                                    : read_.Tolerate("the users", Users()));
+    const auto fill = [&](Section section, std::string_view what, auto read) {
+      if (!wants(section)) return absl::OkStatus();
+      return read_.Fill(section, what, [&] { return (this->*read)(); });
+    };
+    CAIRN_RETURN_IF_ERROR(fill(Section::kAcls, "the ACLs", &CairnStateReader::Acls));
+    if (wants(Section::kUsers) && request_.with_verifiers) {
+      const size_t known = read_.warnings.size();
+      CAIRN_RETURN_IF_ERROR(Users());
+      if (read_.warnings.size() > known) read_.MarkPartial({Section::kUsers});
+    } else {
+      CAIRN_RETURN_IF_ERROR(fill(Section::kUsers, "the users", &CairnStateReader::Users));
     }
-    if (wants(Section::kQuotas)) CAIRN_RETURN_IF_ERROR(read_.Tolerate("the quotas", Quotas()));
-    if (wants(Section::kTopics)) CAIRN_RETURN_IF_ERROR(Topics());
-    if (wants(Section::kGroups))
-      CAIRN_RETURN_IF_ERROR(read_.Tolerate("the group settings", Groups()));
-    if (wants(Section::kOffsets))
-      CAIRN_RETURN_IF_ERROR(read_.Tolerate("the group offsets", Offsets()));
+    CAIRN_RETURN_IF_ERROR(fill(Section::kQuotas, "the quotas", &CairnStateReader::Quotas));
+
+    const bool needs_topics = wants(Section::kTopics) || wants(Section::kOffsets);
+    if (needs_topics) {
+      CAIRN_ASSIGN_OR_RETURN(const auto topics, admin_.ListTopics());
+      for (const TopicInfo& topic : topics) read_.topic_ids[topic.name] = topic.id;
+      if (wants(Section::kTopics)) Topics(topics);
+    }
+    CAIRN_RETURN_IF_ERROR(fill(Section::kGroups, "the group settings", &CairnStateReader::Groups));
+    CAIRN_RETURN_IF_ERROR(fill(Section::kOffsets, "the group offsets", &CairnStateReader::Offsets));
+    if (needs_topics && request_.detects_hidden_topics) CAIRN_RETURN_IF_ERROR(DetectHiddenTopics());
     return std::move(read_);
   }
 
  private:
-  absl::Status Topics() {
+  // The description of the cluster names the partitions of every topic.
+  absl::Status DetectHiddenTopics() {
+    const state::Sections affected = {state::Section::kTopics, state::Section::kOffsets};
+    const auto cluster = admin_.DescribeCluster();
+    if (!cluster.ok()) {
+      read_.doubt = base::StdView(cluster.status().message());
+      read_.MarkPartial(affected);
+      return absl::OkStatus();
+    }
+
+    std::set<std::string> hidden;
+    for (const PartitionStateInfo& partition : cluster->partitions) {
+      const std::string& name = partition.topic;
+      if (!broker::IsInternalName(name) && !read_.topic_ids.contains(name)) hidden.insert(name);
+    }
+    if (hidden.empty()) return absl::OkStatus();
+
+    // Some may have been created since the first listing.
     CAIRN_ASSIGN_OR_RETURN(const auto topics, admin_.ListTopics());
+    for (const TopicInfo& topic : topics) hidden.erase(topic.name);
+    if (hidden.empty()) return absl::OkStatus();
+    read_.LeaveOut("some topics and their offsets", "this user may not describe them");
+    read_.MarkPartial(affected);
+    return absl::OkStatus();
+  }
+
+  void Topics(const std::vector<TopicInfo>& topics) {
     read_.state.topics.emplace();
     for (const TopicInfo& topic : topics) {
       if (broker::IsInternalName(topic.name)) continue;
       (*read_.state.topics)[topic.name] = state::StateOf(WithBrokerSettings(topic));
       if (topic.settings_hidden) {
         read_.LeaveOut("the configs of topic " + topic.name, "an ACL denies describe-configs");
+        read_.MarkPartial({state::Section::kTopics});
       }
     }
-    return absl::OkStatus();
   }
 
   absl::Status Users() {

@@ -1,6 +1,7 @@
 #include "apps/state/kafka_state.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <utility>
 
@@ -12,27 +13,56 @@
 #include "kafka/error_code.h"
 #include "mirror/errors.h"
 #include "mirror/group_store.h"
+#include "mirror/mirrored_configs.h"
 #include "mirror/topic_selection.h"
 #include "security/users/user.h"
 
 namespace cairn::apps {
 namespace {
 
+// A cairn node has its own defaults for these, so a topic's values are always exported.
+constexpr std::array<std::string_view, 2> kRetentionLimits = {"retention.ms", "retention.bytes"};
+// These also decide which records are deleted. A broker's value is exported if cairn's differs.
+constexpr std::array<std::string_view, 7> kCleanupConfigs = {
+    "cleanup.policy",        "delete.retention.ms",       "min.compaction.lag.ms", "segment.ms",
+    "max.compaction.lag.ms", "min.cleanable.dirty.ratio", "message.timestamp.type"};
+
+// Whether a topic would keep other records in cairn without this default of its brokers.
+bool DecidesAboutDeletion(std::string_view name, std::string_view value) {
+  if (std::ranges::contains(kRetentionLimits, name)) return true;
+  return std::ranges::contains(kCleanupConfigs, name) &&
+         !mirror::MissingConfigs({{std::string(name), std::string(value)}}, {}).empty();
+}
+
 class KafkaStateReader {
  public:
   explicit KafkaStateReader(mirror::KafkaClient& kafka) : kafka_(kafka) {}
 
-  absl::StatusOr<state::StateReading> Read(const state::Sections& sections) && {
+  absl::StatusOr<state::StateReading> Read(const state::StateRequest& request) && {
     using state::Section;
-    const auto wants = [&](Section section) { return sections.contains(section); };
-    if (wants(Section::kTopics)) CAIRN_RETURN_IF_ERROR(Topics());
-    if (wants(Section::kUsers)) CAIRN_RETURN_IF_ERROR(read_.Tolerate("the users", Users()));
-    if (wants(Section::kAcls)) CAIRN_RETURN_IF_ERROR(read_.Tolerate("the ACLs", Acls()));
-    if (wants(Section::kQuotas)) CAIRN_RETURN_IF_ERROR(read_.Tolerate("the quotas", Quotas()));
-    if (wants(Section::kGroups))
-      CAIRN_RETURN_IF_ERROR(read_.Tolerate("the group settings", Groups()));
-    if (wants(Section::kOffsets))
-      CAIRN_RETURN_IF_ERROR(read_.Tolerate("the group offsets", Offsets()));
+    const auto wants = [&](Section section) { return request.sections.contains(section); };
+    const auto fill = [&](Section section, std::string_view what, auto read) {
+      if (!wants(section)) return absl::OkStatus();
+      return read_.Fill(section, what, [&] { return (this->*read)(); });
+    };
+    const bool needs_topics = wants(Section::kTopics) || wants(Section::kOffsets);
+    if (needs_topics) {
+      CAIRN_ASSIGN_OR_RETURN(const auto reply, kafka_.CallAny<kafka::MetadataResponse>(
+                                                   kafka::MetadataRequest{.auto_create = false}));
+      for (const auto& topic : reply.body.topics) {
+        if (!topic.name || topic.topic_id.is_nil()) continue;
+        read_.topic_ids[std::string(*topic.name)] = topic.topic_id.ToString();
+      }
+      if (wants(Section::kTopics)) CAIRN_RETURN_IF_ERROR(Topics(reply.body));
+      if (!read_.warnings.empty()) read_.MarkPartial({Section::kTopics});
+    }
+
+    CAIRN_RETURN_IF_ERROR(fill(Section::kUsers, "the users", &KafkaStateReader::Users));
+    CAIRN_RETURN_IF_ERROR(fill(Section::kAcls, "the ACLs", &KafkaStateReader::Acls));
+    CAIRN_RETURN_IF_ERROR(fill(Section::kQuotas, "the quotas", &KafkaStateReader::Quotas));
+    CAIRN_RETURN_IF_ERROR(fill(Section::kGroups, "the group settings", &KafkaStateReader::Groups));
+    CAIRN_RETURN_IF_ERROR(fill(Section::kOffsets, "the group offsets", &KafkaStateReader::Offsets));
+    if (needs_topics && request.detects_hidden_topics) CAIRN_RETURN_IF_ERROR(DetectHiddenTopics());
     return std::move(read_);
   }
 
@@ -54,8 +84,9 @@ class KafkaStateReader {
     return valid.ok();
   }
 
-  // The configs that were set for each resource itself.
-  absl::StatusOr<std::map<std::string, state::Configs>> OwnConfigs(
+  // The configs that were set for each resource itself, and the defaults that decide about
+  // deletion.
+  absl::StatusOr<std::map<std::string, state::Configs>> ReadConfigs(
       kafka::ResourceKind kind, kafka::ConfigSource own,
       const std::vector<std::string_view>& names) {
     std::map<std::string, state::Configs> configs;
@@ -70,7 +101,9 @@ class KafkaStateReader {
         CAIRN_RETURN_IF_ERROR(read_.Tolerate(base::StrCat("the configs of ", result.name),
                                              Result(result.error, "describe configs")));
         for (const auto& config : result.configs) {
-          if (config.source != static_cast<int8_t>(own) || !config.value) continue;
+          if (!config.value) continue;
+          const bool is_own = config.source == static_cast<int8_t>(own);
+          if (!is_own && !DecidesAboutDeletion(config.name, *config.value)) continue;
           configs[std::string(result.name)][std::string(config.name)] = *config.value;
         }
       }
@@ -78,12 +111,22 @@ class KafkaStateReader {
     return configs;
   }
 
-  absl::Status Topics() {
-    CAIRN_ASSIGN_OR_RETURN(const auto reply, kafka_.CallAny<kafka::MetadataResponse>(
-                                                 kafka::MetadataRequest{.auto_create = false}));
+  // Kafka does not say what its authorizer hides.
+  absl::Status DetectHiddenTopics() {
+    const kafka::DescribeAclsRequest all{
+        .filter = {.kind = kAny, .pattern = kAny, .operation = kAny, .permission = kAny}};
+    CAIRN_ASSIGN_OR_RETURN(const auto reply, kafka_.CallAny<kafka::DescribeAclsResponse>(all));
+    if (reply.body.error == kSecurityDisabled) return absl::OkStatus();
+
+    read_.doubt = "the source has an authorizer, and does not say what it hides";
+    read_.MarkPartial({state::Section::kTopics, state::Section::kOffsets});
+    return absl::OkStatus();
+  }
+
+  absl::Status Topics(const kafka::MetadataResponse& metadata) {
     auto& topics = read_.state.topics.emplace();
     std::vector<std::string_view> names;
-    for (const auto& topic : reply.body.topics) {
+    for (const auto& topic : metadata.topics) {
       if (!topic.name || !mirror::TopicSelection({}).Matches(*topic.name)) continue;
       CAIRN_RETURN_IF_ERROR(Result(topic.error, base::StrCat("describe topic ", *topic.name)));
       // A partition has more replicas while it is reassigned.
@@ -98,8 +141,8 @@ class KafkaStateReader {
                                           static_cast<int32_t>(replicas)};
       names.push_back(*topic.name);
     }
-    CAIRN_ASSIGN_OR_RETURN(const auto configs, OwnConfigs(kafka::ResourceKind::kTopic,
-                                                          kafka::ConfigSource::kTopic, names));
+    CAIRN_ASSIGN_OR_RETURN(const auto configs, ReadConfigs(kafka::ResourceKind::kTopic,
+                                                           kafka::ConfigSource::kTopic, names));
     for (const auto& [name, of_topic] : configs) {
       for (const auto& config : of_topic) {
         state::TopicState with_it = topics[name];
@@ -194,7 +237,7 @@ class KafkaStateReader {
     names.reserve(reply.body.resources.size());
     for (const auto& resource : reply.body.resources) names.push_back(resource.name);
     CAIRN_ASSIGN_OR_RETURN(const auto configs,
-                           OwnConfigs(kGroup, kafka::ConfigSource::kGroup, names));
+                           ReadConfigs(kGroup, kafka::ConfigSource::kGroup, names));
     auto& groups = read_.state.groups.emplace();
     for (const auto& [name, settings] : configs) {
       const std::string id = base::EscapeName(name);
@@ -238,8 +281,8 @@ class KafkaStateReader {
 }  // namespace
 
 absl::StatusOr<state::StateReading> ReadKafkaState(mirror::KafkaClient& kafka,
-                                                   const state::Sections& sections) {
-  return KafkaStateReader(kafka).Read(sections);
+                                                   const state::StateRequest& request) {
+  return KafkaStateReader(kafka).Read(request);
 }
 
 }  // namespace cairn::apps

@@ -10,6 +10,6 @@ namespace cairn::apps {
 // What the caller may not read, and what cairn has no equivalent of, is left out with a warning.
 // The protocol does not reveal password verifiers. Errors: those of the client, without retries.
 absl::StatusOr<state::StateReading> ReadKafkaState(mirror::KafkaClient& kafka,
-                                                   const state::Sections& sections);
+                                                   const state::StateRequest& request);
 
 }  // namespace cairn::apps

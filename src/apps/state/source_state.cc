@@ -66,9 +66,10 @@ absl::StatusOr<state::StateReading> SourceState::ReadOnce(const state::StateRequ
         base::StrCat("cannot read password verifiers: ",
                      grpc.ok() ? "the Kafka protocol does not reveal them" : grpc.message()));
   }
-  CAIRN_ASSIGN_OR_RETURN(state::StateReading read, ReadKafkaState(kafka_, request.sections));
+  CAIRN_ASSIGN_OR_RETURN(state::StateReading read, ReadKafkaState(kafka_, request));
   if (!grpc.ok()) {
     read.LeaveOut("the quotas and settings that only cairn has", base::StdView(grpc.message()));
+    read.MarkPartial({state::Section::kTopics, state::Section::kQuotas, state::Section::kGroups});
   }
   return read;
 }

@@ -40,13 +40,19 @@ export function resetGroup(group, topics, onDone) {
         [values.to]: true,
       }),
     });
-  // The node moves an offset beyond the log to its end, which would skip the backlog of a user who meant a time.
+  // The node moves an offset outside the log to its start or end, which would repeat or skip the backlog.
   const plan = async (values) => {
     const { offsets } = await reset(values, true);
-    const wanted = values.to === "offset" ? Number(values.offset) : undefined;
-    if (looksLikeUnixTime(wanted) && offsets.every((one) => Number(one.offset) < wanted))
-      throw new Error(`Offset ${values.offset} is beyond the end of the log. For a Unix time, choose "a time".`);
-    return offsets.map((one) => ({ partition: one.partition ?? 0, to: Number(one.offset ?? 0), wanted }));
+    const moves = offsets.map((one) => ({ partition: one.partition ?? 0, to: Number(one.offset ?? 0) }));
+    const wanted = Number(values.offset);
+    const moved = values.to === "offset" && moves.find(({ to }) => to !== wanted);
+    if (!moved) return moves;
+
+    const side = wanted > moved.to ? "beyond the end" : "before the start";
+    const advice = looksLikeUnixTime(wanted) ? ' For a Unix time, choose "a time".' : "";
+    throw new Error(
+      `Offset ${values.offset} is ${side} of partition ${moved.partition}, which is ${count(moved.to)}.${advice}`,
+    );
   };
   openDialog({
     title: `Reset offsets of ${group}`,
@@ -78,12 +84,10 @@ export function resetGroup(group, topics, onDone) {
       const committed = new Map(
         partitions.filter((row) => row.topic === values.topic).map((row) => [row.partition, row.committed]),
       );
-      const lines = moves.map(({ partition: number, to, wanted = to }) => {
+      const lines = moves.map(({ partition: number, to }) => {
         const before = committed.get(number);
         const now = before === undefined ? "It has no offset yet." : `It is at ${count(Number(before))} now.`;
-        const side = wanted > to ? "beyond its end" : "before its start";
-        const clamped = wanted === to ? "" : ` Offset ${count(wanted)} is ${side}.`;
-        return `Partition ${number} will resume at offset ${count(to)}. ${now}${clamped}`;
+        return `Partition ${number} will resume at offset ${count(to)}. ${now}`;
       });
       return [
         ...lines.slice(0, kPreviewed),

@@ -52,7 +52,7 @@ const settingFields = (now = {}) => [
       name: "configs",
       rows: "2",
       spellcheck: "false",
-      placeholder: "delete.retention.ms=3600000",
+      placeholder: "delete.retention.ms=1h",
     }),
     hint: "One KEY=VALUE on each line.",
   },
@@ -73,7 +73,7 @@ function changesOf(values, now) {
     const value = unit === "-1" ? -1 : Math.round(Number(values[name]) * units[unit]);
     if (unit === "" || value === Number(now[field])) continue;
     settings[field] = String(value);
-    flags += ` --${name.replace("_", "-")} ${value}`;
+    flags += ` --${name.replace("_", "-")} ${value <= 0 ? value : inExactUnit(value, units).join("")}`;
   }
   if (values.cleanup_policy !== (now.cleanupPolicy ?? "CLEANUP_POLICY_DELETE")) {
     settings.cleanupPolicy = values.cleanup_policy;
@@ -81,9 +81,35 @@ function changesOf(values, now) {
   }
   const lines = linesOf(values.configs);
   return {
-    request: () => ({ ...settings, kafkaConfigs: Object.fromEntries(lines.map(splitPair)) }),
+    request: () => {
+      if (Object.values(settings).includes("0"))
+        throw new Error('A limit of 0 keeps no records. For no limit, choose "unlimited".');
+      return { ...settings, kafkaConfigs: Object.fromEntries(lines.map(splitPair).map(withoutUnit)) };
+    },
     flags: flags + lines.map((line) => ` --config ${quoted(line)}`).join(""),
   };
+}
+
+// The API takes plain numbers, so the page repeats the rule of CheckUnitIsGiven in base/quantity.h.
+const kConfigUnits = [
+  { ending: ".ms", leastBare: 3_600_000, units: { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 } },
+  { ending: ".bytes", leastBare: 1_000_000, units: { B: 1, kB: 1000, ...kSizeUnits } },
+];
+
+/**
+ * Converts the value of a config to a plain number. Rejects a small retention that has no unit.
+ * @param {string[]} pair
+ */
+function withoutUnit([name, text]) {
+  const kind = kConfigUnits.find(({ ending }) => name.endsWith(ending));
+  const [, digits, unit] = /^(-0+|\d+) *([a-z]*)$/i.exec(text) ?? [];
+  if (kind === undefined || digits === undefined) return [name, text]; // the node checks it
+  if (Object.hasOwn(kind.units, unit)) return [name, String(BigInt(digits) * BigInt(kind.units[unit]))];
+
+  const deletes = /retention\.(ms|bytes)$/.test(name) || (name === "min.compaction.lag.ms" && Number(digits) > 0);
+  if (unit !== "" || (deletes && Number(digits) < kind.leastBare))
+    throw new Error(`${name}=${text} needs one of these units: ${Object.keys(kind.units).join(", ")}.`);
+  return [name, text];
 }
 
 /** @param {string} text */

@@ -185,7 +185,7 @@ class Run:
 
     def archive_only(self, rows):
         for row in rows:
-            self.cairn("topic", "alter", row["topic"], "--local-retention-ms", 1)
+            self.cairn("topic", "alter", row["topic"], "--local-retention-ms", "1ms")
         for row in rows:
             wait_until(
                 lambda row=row: all(int(file.stem) == row["log_end"] for file in self.files(row["topic"])),

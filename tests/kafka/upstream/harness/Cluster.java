@@ -158,7 +158,9 @@ public class Cluster {
     List<String> flags = new ArrayList<>();
     FLAGS.forEach((name, flag) -> {
       // The tests write the largest int for "never", which is beyond the range of some flags.
-      if (settings.get(name) != null) flags.addAll(List.of(flag, settings.get(name).toString().replace("2147483647", "604800000")));
+      if (settings.get(name) == null) return;
+      String unit = flag.endsWith("-ms") ? "ms" : "";
+      flags.addAll(List.of(flag, settings.get(name).toString().replace("2147483647", "604800000") + unit));
     });
     if (settings.get("message.max.bytes") != null) flags.addAll(List.of("--default-max-record-bytes", settings.get("message.max.bytes").toString()));
     if ("false".equals(String.valueOf(settings.get("auto.create.topics.enable")))) flags.add("--no-kafka-auto-create");
