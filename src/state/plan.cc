@@ -7,6 +7,7 @@
 #include "base/printable.h"
 #include "base/strings.h"
 #include "broker/schema_topic.h"
+#include "broker/stored_kafka_configs.h"
 #include "cluster/plan/settings/share_settings.h"
 #include "security/users/user.h"
 
@@ -112,6 +113,15 @@ class Planner {
     for (const auto& [name, topic] : *current_.topics) {
       if (wanted_.topics->contains(name) || name == broker::kDefaultTopic) continue;
       if (name == broker::kSchemasTopic) continue;  // whichever registry writes it
+      // A worker may have created it, so the file's author need not know of it.
+      const auto accepts = topic.configs.find(std::string(cluster::kAcceptsDeadLetters));
+      const bool has_letters = accepts != topic.configs.end() && broker::IsTrue(accepts->second);
+      if (options_.protects_queues && has_letters) {
+        plan_.warnings.push_back(TopicSubject(name) +
+                                 " is not listed, but stays, because it takes failed jobs; list "
+                                 "it, or run `cairn topic delete`");
+        continue;
+      }
       plan_.changes.push_back({Action::kDelete, TopicSubject(name), {}, TopicEdit{name}});
     }
   }
@@ -217,7 +227,7 @@ class Planner {
     if (options_.protects_queues && is_unlisted && IsSet(old, cluster::kDeadLetterTopic)) {
       plan_.warnings.push_back(subject +
                                " is not listed, but keeps its settings, because its failed jobs "
-                               "would be discarded; list it, or run `cairn queue delete`");
+                               "would get no dead letters; list it, or run `cairn queue delete`");
       return;
     }
     // The cluster adds this setting to a new queue.
@@ -226,9 +236,9 @@ class Planner {
 
     if (cluster::LacksCopySetting(old) && cluster::LacksCopySetting(settings) &&
         TextOf(old, cluster::kDeadLetterTopic) == TextOf(settings, cluster::kDeadLetterTopic)) {
-      plan_.warnings.push_back(
-          base::StrCat(subject, " writes dead letters without their jobs; set ",
-                       cluster::kDeadLetterCopies.name, " to true, or to false to accept that"));
+      plan_.warnings.push_back(base::StrCat(
+          subject, " writes no dead letters, so its failed jobs wait; set ",
+          cluster::kDeadLetterCopies.name, " to true, or to false for letters without jobs"));
     }
 
     std::vector<std::string> details;

@@ -54,11 +54,19 @@ TEST(PlanTest, AQueueThatAFileDoesNotListKeepsItsDeadLetters) {
       ElementsAre(HasSubstr("group q is not listed, but keeps its settings")));
 }
 
+TEST(PlanTest, ADeadLetterTopicThatAFileDoesNotListStays) {
+  const ClusterState current =
+      Parsed("topics: {old: {}, dead: {configs: {errors.deadletterqueue.group.enable: true}}}");
+  EXPECT_THAT(LinesOf(MakePlan(current, Parsed("topics: {}"),
+                               {.deletes_topics = true, .protects_queues = true})),
+              ElementsAre(HasSubstr("topic dead is not listed, but stays"), "- topic old"));
+}
+
 TEST(PlanTest, ReportsAnExistingQueueWithoutCopiesAndLeavesIt) {
   const ClusterState file =
       Parsed("groups: {q: {cairn.queue.topics: t, errors.deadletterqueue.topic.name: dead}}");
   EXPECT_THAT(LinesOf(MakePlan(file, file, {.deletes = true})),
-              ElementsAre(HasSubstr("group q writes dead letters without their jobs")));
+              ElementsAre(HasSubstr("group q writes no dead letters")));
 
   ClusterState copying = file;
   copying.groups->at("q")["errors.deadletterqueue.copy.record.enable"] = "true";
