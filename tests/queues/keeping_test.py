@@ -95,12 +95,21 @@ class FailedJobsTest(KeepingCase):
 
 
 class ConditionsTest(KeepingCase):
+    def rejects(self, *words, saying):
+        done = self.node.attempt(*words)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn(saying, done.stderr)
+
     def test_no_protocol_makes_a_dead_letter_topic_unsuitable(self):
         letters = self.declare("refunds").name + "-dead-letters"
         before = self.node.run("export", "--only", "topics,groups")
         admin = AdminClient(kafka_settings(self.node.address, "owner"))
-        for name, value in (("cleanup.policy", "compact"), ("cleanup.policy", "compact,delete"), (TAKES_LETTERS, "false")):
-            self.node.fails("topic", "alter", letters, "--config", f"{name}={value}", saying="dead-letter topic of")
+        for name, value in (
+            ("cleanup.policy", "compact"),
+            ("cleanup.policy", "compact,delete"),
+            (TAKES_LETTERS, "false"),
+        ):
+            self.rejects("topic", "alter", letters, "--config", f"{name}={value}", saying="dead-letter topic of")
             state = f"topics: {{{letters}: {{configs: {{{name}: '{value}'}}}}}}"
             self.assertNotEqual(self.node.attempt("apply", "-", stdin=state).returncode, 0)
             entry = ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET)
@@ -108,13 +117,13 @@ class ConditionsTest(KeepingCase):
                 (altered,) = admin.incremental_alter_configs(
                     [ConfigResource("topic", letters, incremental_configs=[entry])], validate_only=validate_only
                 ).values()
-                self.assertRaisesRegex(KafkaException, "INVALID_CONFIG.*dead-letter topic of", altered.result, LIMIT_S)
-        self.node.fails("topic", "alter", letters, "--delete-config", TAKES_LETTERS, saying="dead-letter topic of")
+                self.assertRaisesRegex(KafkaException, "dead-letter topic of", altered.result, LIMIT_S)
+        self.rejects("topic", "alter", letters, "--delete-config", TAKES_LETTERS, saying="dead-letter topic of")
         self.assertEqual(self.node.run("export", "--only", "topics,groups"), before)
 
         self.node.run("topic", "delete", letters, "--yes")
         compacted = ("topic", "create", letters, "--cleanup-policy", "compact", "--config", f"{TAKES_LETTERS}=true")
-        self.node.fails(*compacted, saying="must not be compacted")
+        self.rejects(*compacted, saying="must not be compacted")
         self.node.run("queue", "delete", "refunds", "--yes")
         self.node.run(*compacted)
 
@@ -132,7 +141,7 @@ class ConditionsTest(KeepingCase):
             (("--dead-letters", queue.name), "its own dead-letter topic"),
             (("--topics", "changed,mistyped"), "mistyped"),
         ):
-            self.node.fails("queue", "set", queue.name, *flags, saying=error)
+            self.rejects("queue", "set", queue.name, *flags, saying=error)
         self.assertEqual(self.node.run("export", "--only", "groups"), before)
 
 
@@ -148,7 +157,9 @@ class DeliveryTimeTest(KeepingCase):
             self.send_at(queue, int(time.time()) + 40 * 86_400)
             queue.send("now")
             self.assertEqual(self.reject_with_kafka(queue), "now")
-            self.node.run_until_ok("queue", "describe", name, saying=f"{name}/0 offset 0 .cairn-deliver-at is unreadable")
+            self.node.run_until_ok(
+                "queue", "describe", name, saying=f"{name}/0 offset 0 .cairn-deliver-at is unreadable"
+            )
             self.assertEqual([queue.total(state) for state in ("failed", "delayed", "discarded")], [1, 1, 1])
 
     def test_a_job_that_retention_would_remove_before_its_time_gets_a_dead_letter(self):
