@@ -1,5 +1,6 @@
 #include "rpc/produce_partition.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -39,12 +40,48 @@ absl::StatusOr<std::optional<int32_t>> PartitionOfKeys(const logapi::v1::Produce
   return chosen;
 }
 
+bool HasKey(const logapi::v1::ProduceRequest& request) {
+  return request.record().has_key() ||
+         std::ranges::any_of(request.records(), &logapi::v1::Record::has_key);
+}
+
+bool AppliesToOnePartition(const logapi::v1::ProduceRequest& request) {
+  return request.has_batch() || request.has_producer() || request.has_expected_offset();
+}
+
+// The client may have meant 0, or may have left the choice to the node.
+absl::Status CheckBelongsToZero(const logapi::v1::ProduceRequest& request,
+                                const logapi::v1::Record& record, int32_t partition_count) {
+  if (!record.has_key()) return absl::OkStatus();
+  const int32_t partition = client::PartitionForKey(record.key(), partition_count);
+  if (partition == 0) return absl::OkStatus();
+
+  const std::string_view by_key =
+      AppliesToOnePartition(request) ? "" : ", or to -1 so that each key chooses its partition";
+  return base::MakeError(
+      absl::StatusCode::kInvalidArgument,
+      base::StrCat("the request names no partition, and has a key that belongs to partition ",
+                   partition, "; set `partition` to ", partition, by_key,
+                   ". To write to partition 0 regardless, set it to 0, with code that is generated "
+                   "from the log.proto of cairn 0.9 or later"),
+      base::reason::kMalformedBatch, {{"key_partition", base::StrCat(partition)}});
+}
+
 }  // namespace
+
+bool HasFixedPartition(const logapi::v1::ProduceRequest& request) {
+  return request.has_partition() ? request.partition() != kPartitionByKey : !HasKey(request);
+}
+
+void FollowKeysIfOmitted(logapi::v1::ProduceRequest& request) {
+  if (request.has_partition() || !HasKey(request) || AppliesToOnePartition(request)) return;
+  request.set_partition(kPartitionByKey);
+}
 
 absl::StatusOr<PartitionId> PartitionOf(const ServiceContext& context,
                                         const logapi::v1::ProduceRequest& request) {
-  if (request.partition() != kPartitionByKey) return PartitionId(request.partition());
-  if (request.has_batch() || request.has_producer() || request.has_expected_offset()) {
+  if (HasFixedPartition(request)) return PartitionId(request.partition());
+  if (request.has_partition() && AppliesToOnePartition(request)) {
     return NeedsOnePartition(
         "partition -1 cannot be combined with `batch`, `producer` or `expected_offset`, which "
         "apply to one partition; name that partition");
@@ -54,6 +91,14 @@ absl::StatusOr<PartitionId> PartitionOf(const ServiceContext& context,
   CAIRN_RETURN_IF_ERROR(context.node.gate().CheckCaughtUp());
   CAIRN_ASSIGN_OR_RETURN(const broker::TopicInfo topic,
                          context.broker.DescribeTopic(TopicName(request.topic())));
+  if (!request.has_partition()) {
+    CAIRN_RETURN_IF_ERROR(CheckBelongsToZero(request, request.record(), topic.partition_count));
+    for (const logapi::v1::Record& record : request.records()) {
+      CAIRN_RETURN_IF_ERROR(CheckBelongsToZero(request, record, topic.partition_count));
+    }
+    return PartitionId(0);
+  }
+
   CAIRN_ASSIGN_OR_RETURN(const std::optional<int32_t> by_key,
                          PartitionOfKeys(request, topic.partition_count));
   if (by_key) return PartitionId(*by_key);

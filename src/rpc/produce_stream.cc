@@ -219,13 +219,13 @@ class ProduceStream final : public SteppedStream<ProduceStream, ProduceWork,
                                  .memory = TakeMessageMemory()};
   }
 
-  // The partition that request_ names. It is looked up again only for -1, or when the name changes,
-  // the topic was deleted, or the caller's rights may have changed.
+  // The partition that request_ names. It is looked up again only if it depends on the keys, or
+  // when the name changes, the topic was deleted, or the caller's rights may have changed.
   absl::Status FindPartition(const RequestSpan* span) {
     const std::string_view topic = TopicName(request_.topic());
     const bool stale = partition_gone_.exchange(false, std::memory_order_acquire);
     const uint64_t security_version = report_.guard().security_version();
-    if (partition_ != nullptr && !stale && topic == topic_ &&
+    if (partition_ != nullptr && !stale && topic == topic_ && HasFixedPartition(request_) &&
         PartitionId(request_.partition()) == partition_id_ &&
         security_version == security_version_) {
       return absl::OkStatus();

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/crc32c.h"
+#include "base/status_testing.h"
 #include "log/records.h"
 #include "server/server_testing.h"
 
@@ -244,7 +245,6 @@ TEST_F(ProduceTest, MinusOneChoosesThePartitionByTheKeys) {
   request.set_topic("prices");
   request.add_records()->set_value("no key");
   request.add_records()->set_key("abc");  // Its Murmur2 is 479470107.
-  EXPECT_EQ(Produce(request)->partition(), 0) << "an omitted partition remains 0";
   request.set_partition(-1);
   EXPECT_EQ(Produce(request)->partition(), 2);
 
@@ -268,6 +268,49 @@ TEST_F(ProduceTest, MinusOneChoosesThePartitionByTheKeys) {
   for (const ProduceRequest& one : rejected) {
     EXPECT_TRUE(absl::IsInvalidArgument(Produce(one).status())) << one.DebugString();
   }
+}
+
+TEST_F(ProduceTest, AnOmittedPartitionRejectsAKeyThatBelongsElsewhere) {
+  ASSERT_OK(CreateTopic("prices", 5));
+  ProduceRequest at_home;
+  at_home.set_topic("prices");
+  at_home.add_records()->set_value("no key");
+  EXPECT_EQ(Produce(at_home).value().partition(), 0);
+  at_home.add_records()->set_key("21");
+  EXPECT_EQ(Produce(at_home).value().partition(), 0);
+
+  ProduceRequest foreign = at_home;
+  foreign.add_records()->set_key("abc");
+  const absl::Status rejected = Produce(foreign).status();
+  ASSERT_EQ(Reason(rejected), "MALFORMED_BATCH") << rejected;
+  EXPECT_EQ(base::GetErrorInfo(rejected)->metadata.at("key_partition"), "2");
+
+  // A stream checks each request, although it remembers the partition of the last one.
+  ProduceRequest placed = foreign;
+  placed.set_partition(0);
+  foreign.set_errors_in_band(true);
+  grpc::ClientContext context;
+  SetDeadline(context);
+  const auto stream = log_->ProduceStream(&context);
+  ASSERT_TRUE(stream->Write(placed) && stream->Write(foreign) && stream->Write(at_home) &&
+              stream->WritesDone());
+  std::vector<std::string> answers;
+  for (logapi::v1::ProduceResponse one; stream->Read(&one);) {
+    answers.push_back(one.has_error() ? one.error().reason() : std::to_string(one.offset()));
+  }
+  EXPECT_TRUE(stream->Finish().ok());
+  EXPECT_EQ(answers, (std::vector<std::string>{"3", "MALFORMED_BATCH", "6"}));
+}
+
+// The library of 0.8 sends this for `--partition 0`.
+TEST_F(ProduceTest, AnEncodedBatchWithoutAPartitionGoesToZero) {
+  ASSERT_OK(CreateTopic("prices", 5));
+  log::BatchBuilder builder;
+  builder.Add("abc", "v", 1);
+  ProduceRequest request;
+  request.set_topic("prices");
+  FillBatch(builder.Take(), *request.mutable_batch());
+  EXPECT_EQ(Produce(request).value().partition(), 0);
 }
 
 TEST_F(ProduceTest, MinusOneSpreadsRecordsWithoutKeys) {

@@ -20,6 +20,7 @@
 #include "rpc/connect/connect_wire.h"
 #include "rpc/connect/null_values.h"
 #include "rpc/limits.h"
+#include "rpc/produce_partition.h"
 
 namespace cairn::rpc {
 namespace {
@@ -251,6 +252,7 @@ class ConnectCall final : public ServerCall {
     using logapi::v1::ProduceRequest;
     if (auto* produce = google::protobuf::DynamicCastToGenerated<ProduceRequest>(message.get())) {
       CAIRN_RETURN_IF_ERROR(MarkNullValues(body, *produce));
+      FollowKeysIfOmitted(*produce);
     }
     using logapi::v1::ConsumeRequest;
     if (auto* consume = google::protobuf::DynamicCastToGenerated<ConsumeRequest>(message.get())) {

@@ -1,5 +1,6 @@
 // Calls by plain HTTP requests: Connect's protocol and gRPC-Web.
 #include "absl/strings/escaping.h"
+#include "base/status_testing.h"
 #include "base/strings.h"
 #include "env/raw_client_testing.h"
 #include "http2/grpc_wire.h"
@@ -40,6 +41,24 @@ TEST_F(ConnectTest, JsonGoesInAndComesOut) {
   const std::string read = Ask(Post("Consume", "application/json; charset=utf-8", "{}"));
   EXPECT_THAT(read, StartsWith("HTTP/1.1 200 "));
   EXPECT_THAT(read, HasSubstr(R"("value":"aGk=")"));
+}
+
+TEST_F(ConnectTest, InJsonAKeyWithoutAPartitionChoosesIt) {
+  ASSERT_OK(CreateTopic("prices", 5));
+  const auto produce = [this](const std::string& members) {
+    return Ask(Post("Produce", "application/json", R"({"topic":"prices",)" + members + "}"));
+  };
+  // The key "abc" belongs to partition 2, and "21" to partition 0.
+  const std::string record = R"("record":{"key":"YWJj","value":null})";
+  EXPECT_THAT(produce(record), HasSubstr(R"("partition":2)"));
+  EXPECT_THAT(produce(record + R"(,"partition":null)"), HasSubstr(R"("partition":2)"));
+  EXPECT_THAT(produce(record + R"(,"partition":0)"), HasSubstr(R"("partition":0)"));
+  EXPECT_THAT(produce(R"("record":{"value":"aGk="})"), HasSubstr(R"("partition":0)"));
+
+  EXPECT_THAT(produce(R"("records":[{"key":"YWJj"},{"key":"MjE="}])"), StartsWith("HTTP/1.1 400 "));
+  EXPECT_THAT(produce(record + R"(,"expectedOffset":2)"), HasSubstr("belongs to partition 2"));
+  EXPECT_THAT(produce(R"("record":{"key":"MjE="},"expectedOffset":2)"),
+              HasSubstr(R"("offset":"2")"));
 }
 
 TEST_F(ConnectTest, ErrorsHaveConnectsNamesAndOurReasons) {

@@ -39,7 +39,7 @@ func ms(count int) time.Duration { return time.Duration(count) * time.Millisecon
 
 func (c call) request(index int) *logv1.ProduceRequest {
 	record := &logv1.Record{Key: fmt.Appendf(nil, "%s:%d", c.id, index), Value: make([]byte, c.bytes)}
-	request := &logv1.ProduceRequest{Topic: c.topic, Partition: c.partition, Record: record}
+	request := &logv1.ProduceRequest{Topic: c.topic, Partition: proto.Int32(c.partition), Record: record}
 	if index == c.bad {
 		request.ExpectedOffset = proto.Uint64(1 << 50)
 	}
