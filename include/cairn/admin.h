@@ -8,11 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "cairn/balance.h"
 #include "cairn/client.h"
 #include "cairn/export.h"
+#include "cairn/status.h"
 #include "cairn/tenants.h"
 
 namespace cairn {

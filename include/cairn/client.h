@@ -10,9 +10,8 @@
 #include <memory>
 #include <string>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "cairn/export.h"
+#include "cairn/status.h"
 
 namespace cairn {
 

@@ -11,11 +11,10 @@
 #include <memory>
 #include <string>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "cairn/client.h"
 #include "cairn/export.h"
 #include "cairn/record.h"
+#include "cairn/status.h"
 
 namespace cairn {
 

@@ -7,9 +7,8 @@
 #include <coroutine>
 #include <utility>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "cairn/producer.h"
+#include "cairn/status.h"
 
 namespace cairn {
 

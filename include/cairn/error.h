@@ -5,8 +5,8 @@
 #include <map>
 #include <string>
 
-#include "absl/status/status.h"
 #include "cairn/export.h"
+#include "cairn/status.h"
 
 namespace cairn {
 

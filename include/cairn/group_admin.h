@@ -9,10 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "cairn/client.h"
 #include "cairn/export.h"
+#include "cairn/status.h"
 
 namespace cairn {
 

@@ -15,12 +15,11 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "cairn/client.h"
 #include "cairn/consumer.h"
 #include "cairn/export.h"
 #include "cairn/record.h"
+#include "cairn/status.h"
 
 namespace cairn {
 

@@ -8,17 +8,17 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "cairn/callback.h"
 #include "cairn/client.h"
 #include "cairn/export.h"
 #include "cairn/record.h"
+#include "cairn/status.h"
 
 namespace cairn {
 
@@ -39,7 +39,10 @@ struct BatchDelivery {
 
 using DeliveryCallback = std::function<void(const absl::StatusOr<Delivery>&)>;
 using BatchCallback = std::function<void(const BatchDelivery&)>;
-// Returns a partition, from 0 to before `partition_count`.
+// A Partitioner returns this to leave the choice to ProducerOptions::partitioning.
+inline constexpr int32_t kDefaultPartition = std::numeric_limits<int32_t>::min();
+// Returns a partition, from 0 to before `partition_count`. It may be asked again about a record if
+// the count changes meanwhile.
 using Partitioner = std::function<int32_t(const Record& record, int32_t partition_count)>;
 
 enum class Partitioning {
@@ -81,11 +84,12 @@ struct ProducerOptions {
   // `partitioning`.
   Partitioner partitioner = {};
   // When a record fails, nothing behind it in its partition is stored: all that waits fails with
-  // ABORTED, and so does Produce. What is stored then has no gap. Needs `idempotent`.
+  // ABORTED, and so does Produce. What is stored then has no gap. A change of the partition count
+  // extends this to all partitions, because keys move. Needs `idempotent`.
   bool stop_at_failure = false;
   // The first record is stored at this offset and the others behind it, or none: when somebody else
-  // has written, they fail with FAILED_PRECONDITION (UNEXPECTED_OFFSET). For one partition. Implies
-  // stop_at_failure.
+  // has written, they fail with FAILED_PRECONDITION (UNEXPECTED_OFFSET). For one partition: without
+  // kFixed, Produce rejects a key that has moved to an added one. Implies stop_at_failure.
   std::optional<uint64_t> expected_offset = {};
 };
 
@@ -95,8 +99,9 @@ struct ProducerOptions {
 // that leaves a callback ends the program by std::terminate; that holds for every function that a
 // program gives to this library.
 //
-// A producer follows changes of the topic's size limits within seconds. It keeps the partition
-// count, so create a new one after partitions are added, or after the topic is created again.
+// A producer follows changes of the topic's size limits and partition count within seconds. After
+// the count has changed, records are sent only when all earlier ones are acknowledged or have
+// failed, so a key that moves is stored in the order of its Produce calls.
 class CAIRN_EXPORT Producer {
  public:
   // Asks a broker for the topic's partitions and for a producer id; blocks up to the client's
@@ -146,6 +151,7 @@ class CAIRN_EXPORT Producer {
   // that wait return soon. Any thread; not async-signal-safe.
   void Cancel();
 
+  // The count by which records are partitioned now. With kFixed, the one at the start.
   int32_t partition_count() const;
 
  private:

@@ -10,11 +10,10 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "cairn/client.h"
 #include "cairn/export.h"
 #include "cairn/owned_record.h"
+#include "cairn/status.h"
 
 namespace cairn {
 

@@ -12,11 +12,11 @@
 #include <memory>
 #include <string>
 
-#include "absl/status/status.h"
 #include "cairn/client.h"
 #include "cairn/consumer.h"
 #include "cairn/export.h"
 #include "cairn/record.h"
+#include "cairn/status.h"
 
 namespace cairn {
 

@@ -12,11 +12,10 @@
 #include <string>
 #include <vector>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "cairn/client.h"
 #include "cairn/export.h"
 #include "cairn/record.h"
+#include "cairn/status.h"
 
 namespace cairn {
 
@@ -44,8 +43,9 @@ class CAIRN_EXPORT TransactionalProducer {
   TransactionalProducer& operator=(const TransactionalProducer&) = delete;
 
   // Adds a record to the transaction, or begins one. Records are sent in batches, at the latest by
-  // Commit. Without `partition`, the key decides as in Producer. After an error, only Abort
-  // succeeds.
+  // Commit. Without `partition`, the key decides as in Producer. Each transaction uses one
+  // partition count, which is at most seconds old when it first writes to the topic. After an
+  // error, only Abort succeeds.
   absl::Status Produce(const std::string& topic, const Record& record,
                        std::optional<int32_t> partition = {});
 

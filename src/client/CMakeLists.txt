@@ -7,7 +7,7 @@ set(sources admin.cc admin_access.cc admin_archive.cc admin_balance.cc admin_clu
             any_node_call.cc batch_filler.cc brokers.cc channel.cc client.cc consumer.cc credentials.cc delivery_queue.cc
             error.cc fetch_thread.cc group_admin.cc group_consumer.cc log.cc membership.cc partition_reader.cc partition_sender.cc
             pending_batch.cc produce_stream.cc producer.cc queue_consumer.cc queue_worker.cc
-            sender_context.cc slow_names.cc tls_advice.cc tls_probe.cc topic_queries.cc topic_reader.cc topic_scan.cc topic_watcher.cc transactions.cc)
+            sender_context.cc sender_table.cc slow_names.cc tls_advice.cc tls_probe.cc topic_queries.cc topic_reader.cc topic_scan.cc topic_watcher.cc transactions.cc)
 
 cairn_layer(client EXCEPTIONS
   SOURCES ${sources}

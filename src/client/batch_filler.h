@@ -38,6 +38,8 @@ class BatchFiller {
   SteadyTime LingersUntil() const;
   // Closes the open batch, and gives back what it did not need of its budget.
   BatchPtr Seal();
+  // Requires that no batch is open.
+  void set_batch_bytes(size_t batch_bytes) { batch_bytes_ = batch_bytes; }
 
  private:
   // The topic's limit may have been lowered.
@@ -47,7 +49,7 @@ class BatchFiller {
 
   SenderContext& context_;
   const int32_t partition_;
-  const size_t batch_bytes_;
+  size_t batch_bytes_;
   BatchPtr open_;
   uint64_t next_number_ = 0;
   size_t last_batch_bytes_ = 0;

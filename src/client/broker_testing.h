@@ -4,6 +4,7 @@
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -55,6 +56,7 @@ class ScriptedBroker final : public logapi::v1::Log::Service, public v1::Admin::
     base::MutexLock lock(mutex_);
     return stored_;
   }
+  void set_partitions(int32_t partitions) { partitions_ = partitions; }
   int requests() const {
     base::MutexLock lock(mutex_);
     return requests_;
@@ -141,7 +143,7 @@ class ScriptedBroker final : public logapi::v1::Log::Service, public v1::Admin::
   }
 
   const Script script_;
-  const int32_t partitions_;
+  std::atomic<int32_t> partitions_;
   int port_ = 0;
   mutable base::Mutex mutex_;
   int requests_ CAIRN_GUARDED_BY(mutex_) = 0;

@@ -245,6 +245,12 @@ void Brokers::Learn(const std::string& topic, const v1::DescribeTopicResponse& r
   base::MutexLock lock(mutex_);
   Topic& known = topics_[topic];
   known.learned_at = Clock::now();
+  // A node that is behind must not move keys back to their earlier partitions.
+  const int32_t count = response.topic().partition_count();
+  if (response.topic().id() != known.id || count > known.limits->partition_count) {
+    known.id = response.topic().id();
+    known.limits->partition_count = count;
+  }
   const v1::TopicSettings& settings = response.topic().settings();
   if (settings.has_max_record_bytes()) {
     known.limits->record_bytes = static_cast<size_t>(settings.max_record_bytes());

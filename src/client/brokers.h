@@ -123,6 +123,7 @@ class Brokers {
     std::vector<std::string> replicas;  // empty: unknown
   };
   struct Topic {
+    std::string id;
     std::map<int32_t, Partition> partitions;
     std::shared_ptr<TopicLimits> limits = std::make_shared<TopicLimits>();  // shared with producers
     Clock::time_point learned_at = Clock::time_point::min();

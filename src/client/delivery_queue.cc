@@ -13,6 +13,7 @@ thread_local const SenderContext* callback_context = nullptr;
 const SenderContext* CallbackContext() { return callback_context; }
 
 void DeliveryQueue::Add(BatchPtr batch, absl::Status outcome, uint64_t base_offset) {
+  if (!outcome.ok()) context_.has_failed = true;
   batch->outcome = std::move(outcome);
   batch->base_offset = base_offset;
   base::MutexLock lock(mutex_);
@@ -39,16 +40,17 @@ void DeliveryQueue::Deliver() {
     const SenderContext* const outer = std::exchange(callback_context, &context_);
     batch->Deliver(context_.options.on_batch, partition_);
     callback_context = outer;
+    // Noted before the batch leaves the queue, or a Flush could find neither.
+    if (!batch->outcome.ok()) {
+      const base::MutexLock lock(context_.settled_mutex);
+      context_.first_failure.Update(batch->outcome);
+    }
     {
       base::MutexLock lock(mutex_);
       over_.pop_front();
       delivering_ = false;
     }
-    base::MutexLock lock(context_.settled_mutex);
-    if (!batch->outcome.ok() && context_.first_failure.ok()) {
-      context_.first_failure = batch->outcome;
-    }
-    context_.settled.NotifyAll();
+    context_.NotifySettled();
   }
 }
 

@@ -416,8 +416,8 @@ class GroupConsumer::Impl final : public client::GroupPositions {
       client::Log(LogLevel::kError,
                   base::StrCat("the group may skip records of topic '", reading.key->first,
                                "', partition ", reading.key->second, ": ", why.message()));
-      // Retention may have deleted only a transaction marker, after which all records are new.
-      if (start.kind == StartAt::Kind::kLatest && IsBeforeLog(why)) start = StartAt::Earliest();
+      // The group has read none of the records that retention has left.
+      if (IsBeforeLog(why)) start = StartAt::Earliest();
     }
     return Reopen(reading, place, start);
   }

@@ -29,17 +29,19 @@ SteadyTime Now() { return std::chrono::steady_clock::now(); }
 }  // namespace
 
 PartitionSender::PartitionSender(SenderContext& context, int32_t partition,
-                                 std::optional<ProducerIdentity> identity, size_t batch_bytes)
+                                 std::optional<ProducerIdentity> identity, Layout layout)
     : context_(context),
       partition_(partition),
       over_(context, partition),
-      filler_(context, partition, batch_bytes),
+      filler_(context, partition, layout.batch_bytes),
+      layout_version_(layout.version),
+      is_new_partition_(layout.version > 0),
       identity_(identity),
       next_offset_(context.options.expected_offset) {}
 
-absl::Status PartitionSender::Produce(const Record& record, size_t encoded_bytes,
-                                      int64_t timestamp_ms, SteadyTime deadline,
-                                      DeliveryCallback done) {
+absl::StatusOr<bool> PartitionSender::Produce(const Record& record, size_t encoded_bytes,
+                                              int64_t timestamp_ms, uint64_t layout_version,
+                                              SteadyTime deadline, DeliveryCallback& done) {
   size_t budget = 0;  // taken, for a batch that is not opened yet
   while (true) {
     size_t needed = 0;
@@ -51,6 +53,10 @@ absl::Status PartitionSender::Produce(const Record& record, size_t encoded_bytes
       if (!refusal_.ok()) {
         if (budget > 0) context_.budget.Give(budget);
         return refusal_;
+      }
+      if (layout_version != layout_version_) [[unlikely]] {
+        if (budget > 0) context_.budget.Give(budget);
+        return false;
       }
       if (filler_.HasNoRoomFor(encoded_bytes)) {
         SealOpen();
@@ -75,7 +81,7 @@ absl::Status PartitionSender::Produce(const Record& record, size_t encoded_bytes
     if (pump) Pump();
     if (added) {
       if (budget > 0) context_.budget.Give(budget);  // another thread opened the batch meanwhile
-      return absl::OkStatus();
+      return true;
     }
     const bool waits =
         context_.options.when_full == WhenFull::kBlock && CallbackContext() == nullptr;
@@ -103,6 +109,28 @@ uint64_t PartitionSender::Seal() {
   return number;
 }
 
+uint64_t PartitionSender::Hold(Layout layout) {
+  const base::MutexLock lock(mutex_);
+  if (filler_.open() != nullptr) SealOpen();
+  filler_.set_batch_bytes(layout.batch_bytes);
+  layout_version_ = layout.version;
+  held_from_ = filler_.next_number();
+  return filler_.next_number();
+}
+
+void PartitionSender::Release() {
+  {
+    const base::MutexLock lock(mutex_);
+    held_from_.reset();
+    released_at_ = Now();
+  }
+  Pump();
+}
+
+bool PartitionSender::IsHeld(const PendingBatch& batch) const {
+  return held_from_ && batch.number() >= *held_from_;
+}
+
 bool PartitionSender::DeliveredBelow(uint64_t number) {
   base::MutexLock lock(mutex_);
   const auto below = [number](const BatchPtr& batch) { return batch->number() < number; };
@@ -123,7 +151,8 @@ std::string PartitionSender::WhyWaitingLocked() const {
 
 // While those before it are acknowledged a batch waits for its turn: its time has not begun.
 SteadyTime PartitionSender::DeliveryDeadline(const PendingBatch& batch) const {
-  return std::max(batch.opened(), acknowledged_at_) +
+  if (IsHeld(batch)) return SteadyTime::max();
+  return std::max({batch.opened(), acknowledged_at_, released_at_}) +
          std::chrono::milliseconds(context_.options.delivery_timeout_ms);
 }
 
@@ -325,9 +354,10 @@ BatchPtr PartitionSender::NextToWrite() {
   }
   if (sent_ >= static_cast<size_t>(context_.options.max_in_flight)) return nullptr;
   if (sent_ == queue_.size()) {
-    if (filler_.open() == nullptr || context_.options.linger_ms > 0) return nullptr;
+    if (filler_.open() == nullptr || context_.options.linger_ms > 0 || held_from_) return nullptr;
     SealOpen();
   }
+  if (IsHeld(*queue_[sent_])) return nullptr;
   if (ShouldMove()) {
     stream_state_ = StreamState::kMoving;
     MoveIfAnswered();
@@ -389,6 +419,7 @@ void PartitionSender::Acknowledge(uint64_t base_offset) {
   --sent_;
   failures_ = 0;
   acknowledged_at_ = Now();
+  is_new_partition_ = false;
   last_error_ = absl::OkStatus();
   if (!std::exchange(stream_stored_, true))
     context_.client->impl().brokers().Worked(stream_address_);
@@ -401,7 +432,9 @@ void PartitionSender::Refuse(const absl::Status& status) {
   --sent_;
   const auto info = base::GetErrorInfo(status);
   batch->may_be_stored = batch->may_be_stored || (info && base::HasUnknownOutcome(*info));
-  if (IsTransient(status)) {
+  const bool is_early =
+      is_new_partition_ && base::HasReason(status, base::reason::kUnknownPartition);
+  if (IsTransient(status) || is_early) {
     context_.client->impl().brokers().Refused(stream_address_, context_.options.topic, partition_,
                                               status);
     looked_at_ = SteadyTime::min();

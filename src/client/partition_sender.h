@@ -25,6 +25,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "base/mutex.h"
 #include "cairn/producer.h"
 #include "client/batch_filler.h"
@@ -38,14 +39,27 @@ namespace cairn::client {
 
 class PartitionSender final : public ProduceStream::Handler {
  public:
-  // `identity` is nullopt without idempotence. `batch_bytes` is within the topic's limit.
-  PartitionSender(SenderContext& context, int32_t partition,
-                  std::optional<ProducerIdentity> identity, size_t batch_bytes);
+  // Its topic's partitions, as the producer uses them.
+  struct Layout {
+    uint64_t version = 0;    // counts the changes of the partition count
+    size_t batch_bytes = 0;  // within the topic's limit
+  };
 
-  // Adds a record, of at most `encoded_bytes`. Waits for room until `deadline`.
-  // Errors: as Producer::ProduceFor.
-  absl::Status Produce(const Record& record, size_t encoded_bytes, int64_t timestamp_ms,
-                       SteadyTime deadline, DeliveryCallback done);
+  // `identity` is nullopt without idempotence. A version above 0 says that the partition was added.
+  PartitionSender(SenderContext& context, int32_t partition,
+                  std::optional<ProducerIdentity> identity, Layout layout);
+
+  // Adds a record, of at most `encoded_bytes`, and takes `done`. Waits for room until `deadline`.
+  // Returns false, and takes nothing, if the layout by which the partition was chosen is no longer
+  // the current one. Errors: as Producer::ProduceFor.
+  absl::StatusOr<bool> Produce(const Record& record, size_t encoded_bytes, int64_t timestamp_ms,
+                               uint64_t layout_version, SteadyTime deadline,
+                               DeliveryCallback& done);
+
+  // Changes the layout. Until Release, later records are accepted, but neither sent nor timed out.
+  // Returns the number of their first batch. It sends nothing itself, so call Seal afterwards.
+  uint64_t Hold(Layout layout);
+  void Release();
 
   // Seals the open batch, to be sent now. Returns the number behind the last batch there is.
   uint64_t Seal();
@@ -101,6 +115,7 @@ class PartitionSender final : public ProduceStream::Handler {
   ProduceStream* StreamToFinish() CAIRN_REQUIRES(mutex_);
   void SealOpen() CAIRN_REQUIRES(mutex_);
   SteadyTime DeliveryDeadline(const PendingBatch& batch) const CAIRN_REQUIRES(mutex_);
+  bool IsHeld(const PendingBatch& batch) const CAIRN_REQUIRES(mutex_);
   const PendingBatch* Oldest() const CAIRN_REQUIRES(mutex_);
 
   // An answer or a failure of the batch at the head of those sent.
@@ -134,6 +149,11 @@ class PartitionSender final : public ProduceStream::Handler {
   std::deque<BatchPtr> queue_ CAIRN_GUARDED_BY(mutex_);
   size_t sent_ CAIRN_GUARDED_BY(mutex_) = 0;
   std::deque<BatchPtr> retry_ CAIRN_GUARDED_BY(mutex_);
+
+  uint64_t layout_version_ CAIRN_GUARDED_BY(mutex_);
+  std::optional<uint64_t> held_from_ CAIRN_GUARDED_BY(mutex_);  // the number of a batch
+  SteadyTime released_at_ CAIRN_GUARDED_BY(mutex_) = SteadyTime::min();
+  bool is_new_partition_ CAIRN_GUARDED_BY(mutex_);  // some nodes may not know it yet
 
   std::optional<ProducerIdentity> identity_ CAIRN_GUARDED_BY(mutex_);
   int32_t next_sequence_ CAIRN_GUARDED_BY(mutex_) = 0;

@@ -13,18 +13,20 @@
 #include "client/callback.h"
 #include "client/partition_sender.h"
 #include "client/partitioner.h"
+#include "client/sender_table.h"
 #include "client/timeouts.h"
 
 namespace cairn {
 namespace {
 
+using client::kMinBatchBytes;
 using client::PartitionSender;
 using client::SenderContext;
+using client::SenderTable;
 using client::SteadyTime;
 
 // Half of what a broker remembers of a producer (its window of idempotence).
 constexpr int kMaxInFlight = 256;
-constexpr size_t kMinBatchBytes = 1 << 10;
 constexpr size_t kMaxBatchBytes = 32 << 20;
 constexpr int64_t kMaxTimeMs = 24LL * 3600 * 1000;
 // How long closing streams may take before the producer stops waiting for them.
@@ -59,6 +61,12 @@ absl::Status Check(const ProducerOptions& options) {
   return absl::OkStatus();
 }
 
+absl::Status NeedsOnePartition(const std::string& topic, int32_t partition_count) {
+  return absl::InvalidArgumentError(
+      base::StrCat("expected_offset applies to one partition, but topic '", topic, "' has ",
+                   partition_count, ": choose one with Partitioning::kFixed"));
+}
+
 int64_t NowMs() {
   return std::chrono::duration_cast<std::chrono::milliseconds>(
              std::chrono::system_clock::now().time_since_epoch())
@@ -69,15 +77,14 @@ int64_t NowMs() {
 
 class Producer::Impl {
  public:
-  Impl(std::unique_ptr<SenderContext> context,
-       std::vector<std::unique_ptr<PartitionSender>> senders)
+  Impl(std::unique_ptr<SenderContext> context, std::optional<client::ProducerIdentity> identity)
       : context_(std::move(context)),
-        senders_(std::move(senders)),
+        table_(*context_, identity),
         buffered_record_bytes_(context_->options.buffer_bytes / 2),
         timer_([this] { RunTimer(); }) {}
 
   ~Impl() {
-    for (const auto& sender : senders_) {
+    for (PartitionSender* sender : table_.Freeze().senders) {
       sender->Abandon(absl::CancelledError("the producer was destroyed before Flush"), IsClosed());
     }
     context_->budget.Close();
@@ -102,31 +109,41 @@ class Producer::Impl {
     }
     const size_t encoded_bytes = log::MaxEncodedRecordSize(payload, 0) + (size - payload);
     const int64_t timestamp_ms = record.timestamp_ms != 0 ? record.timestamp_ms : NowMs();
-    const int32_t partition = Choose(record);
-    if (partition < 0 || partition >= context_->partition_count) [[unlikely]] {
-      return base::MakeError(absl::StatusCode::kInvalidArgument,
-                             base::StrCat("the partitioner chose partition ", partition, " of ",
-                                          context_->partition_count),
-                             base::reason::kUnknownPartition);
+    // It is repeated only after a change of the partition count.
+    for (const SenderTable::View* view = &table_.view();; view = &table_.AwaitView()) {
+      const int32_t partition = Choose(record, view->partition_count);
+      if (partition < 0 || partition >= view->partition_count) [[unlikely]] {
+        return base::MakeError(absl::StatusCode::kInvalidArgument,
+                               base::StrCat("the partitioner chose partition ", partition, " of ",
+                                            view->partition_count),
+                               base::reason::kUnknownPartition);
+      }
+      if (partition != 0 && expects_offsets_in_zero()) [[unlikely]] {
+        return NeedsOnePartition(context_->options.topic, view->partition_count);
+      }
+      CAIRN_ASSIGN_OR_RETURN(
+          const bool is_taken,
+          view->senders[static_cast<size_t>(partition)]->Produce(
+              record, encoded_bytes, timestamp_ms, view->version, deadline, done));
+      if (is_taken) return absl::OkStatus();
     }
-    return senders_[static_cast<size_t>(partition)]->Produce(record, encoded_bytes, timestamp_ms,
-                                                             deadline, std::move(done));
   }
 
   absl::Status Flush(int64_t timeout_ms) {
     CAIRN_RETURN_IF_ERROR(CheckMayWait());
     const SteadyTime deadline = client::DeadlineAfter(timeout_ms);
+    const std::vector<PartitionSender*>& senders = table_.view().senders;
     std::vector<uint64_t> targets;
-    targets.reserve(senders_.size());
-    for (const auto& sender : senders_) targets.push_back(sender->Seal());
+    targets.reserve(senders.size());
+    for (PartitionSender* sender : senders) targets.push_back(sender->Seal());
     base::MutexLock lock(context_->settled_mutex);
-    for (size_t i = 0; i < senders_.size();) {
-      if (senders_[i]->DeliveredBelow(targets[i])) {
+    for (size_t i = 0; i < senders.size();) {
+      if (senders[i]->DeliveredBelow(targets[i])) {
         ++i;
       } else if (!WaitUntil(deadline)) {
         return absl::DeadlineExceededError(
             base::StrCat("records are still awaiting acknowledgement after ", timeout_ms, " ms",
-                         senders_[i]->WhyWaiting()));
+                         senders[i]->WhyWaiting()));
       }
     }
     return std::exchange(context_->first_failure, absl::OkStatus());
@@ -135,11 +152,12 @@ class Producer::Impl {
   absl::Status Close(int64_t timeout_ms) {
     CAIRN_RETURN_IF_ERROR(CheckMayWait());
     const SteadyTime deadline = client::DeadlineAfter(timeout_ms);
-    for (const auto& sender : senders_) sender->StopAccepting(IsClosed());
+    const std::vector<PartitionSender*>& senders = table_.Freeze().senders;
+    for (PartitionSender* sender : senders) sender->StopAccepting(IsClosed());
     absl::Status status = Flush(timeout_ms);
-    for (const auto& sender : senders_) sender->FinishStream();
+    for (PartitionSender* sender : senders) sender->FinishStream();
     WaitForStreams(std::min(deadline, std::chrono::steady_clock::now() + kCloseTimeout));
-    for (const auto& sender : senders_)
+    for (PartitionSender* sender : senders)
       sender->Abandon(absl::CancelledError("the producer was closed"), IsClosed());
     return status;
   }
@@ -153,7 +171,7 @@ class Producer::Impl {
     context_->timer_alarm.NotifyOne();
   }
 
-  int32_t partition_count() const { return context_->partition_count; }
+  int32_t partition_count() const { return table_.view().partition_count; }
 
  private:
   static absl::Status IsClosed() { return absl::FailedPreconditionError("the producer is closed"); }
@@ -181,16 +199,25 @@ class Producer::Impl {
         {{"limit_bytes", base::StrCat(limit_bytes)}, {"size_bytes", base::StrCat(size_bytes)}});
   }
 
-  int32_t Choose(const Record& record) {
+  // The topic had one partition at the start, and the offsets are those of that partition.
+  bool expects_offsets_in_zero() const {
+    const ProducerOptions& options = context_->options;
+    return options.expected_offset && options.partitioning != Partitioning::kFixed;
+  }
+
+  int32_t Choose(const Record& record, int32_t partition_count) {
     const ProducerOptions& options = context_->options;
     if (options.partitioner) {
-      return client::CallBack(options.partitioner, record, context_->partition_count);
+      const int32_t chosen = client::CallBack(options.partitioner, record, partition_count);
+      if (chosen != kDefaultPartition) return chosen;
     }
     if (options.partitioning == Partitioning::kFixed) return options.partition;
     if (options.partitioning == Partitioning::kKeyHash && record.key) {
-      return client::PartitionForKey(*record.key, context_->partition_count);
+      return client::PartitionForKey(*record.key, partition_count);
     }
-    return context_->sticky_partition.load(std::memory_order_relaxed);
+    // It may have been chosen by another count.
+    const int32_t sticky = context_->sticky_partition.load(std::memory_order_relaxed);
+    return sticky < partition_count && !expects_offsets_in_zero() ? sticky : 0;
   }
 
   // False when `deadline` has passed.
@@ -206,9 +233,10 @@ class Producer::Impl {
   }
 
   void WaitForStreams(SteadyTime deadline) {
+    const std::vector<PartitionSender*>& senders = table_.view().senders;
     base::MutexLock lock(context_->settled_mutex);
-    for (size_t i = 0; i < senders_.size();) {
-      if (senders_[i]->StreamClosed()) {
+    for (size_t i = 0; i < senders.size();) {
+      if (senders[i]->StreamClosed()) {
         ++i;
       } else if (!WaitUntil(deadline)) {
         return;
@@ -216,18 +244,19 @@ class Producer::Impl {
     }
   }
 
-  // Ends lingering, reconnects, and fails what is overdue.
+  // Follows the partition count, ends lingering, reconnects, and fails what is overdue.
   void RunTimer() {
     bool abandoned = false;
     while (true) {
       context_->timer_wakes_at = SteadyTime::max();  // who calls from here on is heard below
-      SteadyTime next = SteadyTime::max();
       const SteadyTime now = std::chrono::steady_clock::now();
       if (context_->cancelled && !std::exchange(abandoned, true)) {
         const absl::Status why = client::CancelledByCaller();
-        for (const auto& sender : senders_) sender->Abandon(why, why);
+        for (PartitionSender* sender : table_.Freeze().senders) sender->Abandon(why, why);
       }
-      for (const auto& sender : senders_) next = std::min(next, sender->Tick(now));
+      SteadyTime next = table_.Follow(now);
+      for (PartitionSender* sender : table_.view().senders)
+        next = std::min(next, sender->Tick(now));
       base::MutexLock lock(context_->timer_mutex);
       if (!context_->timer_called && !context_->timer_stops) {
         context_->timer_wakes_at = next;
@@ -244,7 +273,7 @@ class Producer::Impl {
   }
 
   const std::unique_ptr<SenderContext> context_;
-  const std::vector<std::unique_ptr<PartitionSender>> senders_;
+  SenderTable table_;
   const size_t buffered_record_bytes_;  // the largest record for which the buffer has room
   std::thread timer_;
 };
@@ -267,35 +296,22 @@ absl::StatusOr<std::unique_ptr<Producer>> Producer::Create(std::shared_ptr<Clien
   }
   const bool is_one = options.partitioning == Partitioning::kFixed || topic.partition_count == 1;
   if (options.expected_offset && !is_one) {
-    return absl::InvalidArgumentError(
-        base::StrCat("expected_offset applies to one partition, but topic '", options.topic,
-                     "' has ", topic.partition_count, ": choose one with Partitioning::kFixed"));
+    return NeedsOnePartition(options.topic, topic.partition_count);
   }
   std::optional<client::ProducerIdentity> identity;
   if (options.idempotent) {
     CAIRN_ASSIGN_OR_RETURN(identity, client::AllocateProducerId(client->impl(), options.topic));
   }
   const auto limits = client->impl().brokers().LimitsOf(options.topic);
-  const size_t max_batch_bytes = limits->batch_bytes;
   const size_t max_record_bytes = limits->record_bytes;
   // One record always fits, whatever the topic allows.
   options.buffer_bytes =
       std::max(options.buffer_bytes, log::MaxEncodedRecordSize(max_record_bytes, 0) * 2);
-  // An open batch reserves its full size, and those of all partitions must leave room for the sent.
-  const size_t open_batches =
-      is_one && !options.partitioner ? 1 : static_cast<size_t>(topic.partition_count);
-  const size_t share_bytes = std::max(options.buffer_bytes / (2 * open_batches), kMinBatchBytes);
-  const size_t batch_bytes = std::min({options.batch_bytes, max_batch_bytes, share_bytes});
 
   auto context = std::make_unique<SenderContext>(std::move(client), std::move(options),
                                                  topic.partition_count, limits);
-  std::vector<std::unique_ptr<PartitionSender>> senders;
-  senders.reserve(static_cast<size_t>(topic.partition_count));
-  for (int32_t i = 0; i < topic.partition_count; ++i) {
-    senders.push_back(std::make_unique<PartitionSender>(*context, i, identity, batch_bytes));
-  }
   return std::unique_ptr<Producer>(
-      new Producer(std::make_unique<Impl>(std::move(context), std::move(senders))));
+      new Producer(std::make_unique<Impl>(std::move(context), identity)));
 }
 
 Producer::Producer(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <array>
 #include <atomic>
 #include <map>
 #include <memory>
@@ -13,6 +14,8 @@
 #include <thread>
 
 #include "base/outcome.h"
+#include "base/status_testing.h"
+#include "cairn/admin.h"
 #include "cairn/coroutine.h"
 #include "cairn/error.h"
 #include "cairn/log.h"
@@ -296,6 +299,86 @@ TEST(ProducerTest, KeepsEachKeyInOnePartition) {
   }
   EXPECT_EQ(partitions.size(), 50u);
   EXPECT_GT(used.size(), 4u);
+}
+
+// A topic that grows from one partition to five, which moves the key "abc" to partition 2.
+class GrowingTopicTest : public testing::Test {
+ protected:
+  void Start(ProducerOptions options) {
+    options.topic = "t";
+    options.linger_ms = 0;
+    producer_ = Producer::Create(client_, std::move(options)).value();
+  }
+  void Grow() {
+    broker_.set_partitions(5);
+    ASSERT_OK(Admin(client_).DescribeTopic("t"));
+    while (producer_->partition_count() != 5) std::this_thread::yield();
+  }
+  // The retries give a record that is not held back ample opportunity to overtake.
+  void AwaitRetriesOfZero() {
+    const int target = requests_[0] + 2;
+    while (requests_[0] < target) std::this_thread::yield();
+  }
+  Act Answer(const logapi::v1::ProduceRequest& request) {
+    EXPECT_TRUE(request.has_partition());
+    const int nth = requests_.at(static_cast<size_t>(request.partition()))++;
+    if (request.partition() == 0 && is_zero_busy_) return {Act::kRefuse, Overloaded()};
+    if (request.partition() == 0 && is_zero_rejecting_) return {Act::kRefuse, TooLarge()};
+    if (request.partition() == 0 || nth > 0) return {};
+    return {Act::kRefuse, base::MakeError(absl::StatusCode::kNotFound, "this node is behind",
+                                          base::reason::kUnknownPartition)};
+  }
+
+  std::array<std::atomic<int>, 5> requests_{};  // by partition
+  std::atomic<bool> is_zero_busy_ = false;
+  std::atomic<bool> is_zero_rejecting_ = false;
+  ScriptedBroker broker_{
+      [this](int /*nth*/, const logapi::v1::ProduceRequest& request) { return Answer(request); }};
+  std::shared_ptr<Client> client_ = Client::Create({.address = broker_.address()}).value();
+  std::unique_ptr<Producer> producer_;
+};
+
+TEST_F(GrowingTopicTest, AKeyThatMovesWaitsForItsEarlierRecords) {
+  Start({.idempotent = false});  // The broker's sequence rule is of one partition.
+  is_zero_busy_ = true;
+  ASSERT_OK(producer_->Produce({.key = "abc", .value = "0"}));
+  ASSERT_NO_FATAL_FAILURE(Grow());
+  ASSERT_OK(producer_->Produce({.key = "abc", .value = "1"}));
+  AwaitRetriesOfZero();
+  EXPECT_EQ(requests_[2], 0);
+
+  is_zero_busy_ = false;
+  EXPECT_OK(producer_->Close());
+  EXPECT_EQ(StoredNumbers(broker_), UpTo(2));
+  EXPECT_EQ(requests_[2], 2) << "a node that does not know the partition yet is asked again";
+}
+
+TEST_F(GrowingTopicTest, AKeyDoesNotContinueElsewhereAfterAFailure) {
+  Start({.stop_at_failure = true});
+  is_zero_busy_ = true;
+  ASSERT_OK(producer_->Produce({.key = "abc", .value = "0"}));
+  ASSERT_NO_FATAL_FAILURE(Grow());
+  absl::Status later;
+  ASSERT_OK(producer_->Produce({.key = "abc", .value = "1"},
+                               [&later](const auto& delivery) { later = delivery.status(); }));
+  is_zero_rejecting_ = true;
+  is_zero_busy_ = false;
+
+  EXPECT_EQ(ErrorReason(producer_->Flush()), "BATCH_TOO_LARGE");
+  EXPECT_TRUE(absl::IsAborted(later)) << later;
+  EXPECT_EQ(OutcomeOf(later), Outcome::kNotStored);
+  EXPECT_EQ(requests_[2], 0);
+}
+
+TEST_F(GrowingTopicTest, ExpectedOffsetsStayInTheirPartition) {
+  Start({.expected_offset = 0});
+  ASSERT_NO_FATAL_FAILURE(Grow());
+  EXPECT_TRUE(absl::IsInvalidArgument(producer_->Produce({.key = "abc", .value = "0"})));
+  for (const char* value : {"0", "1", "2"}) {
+    ASSERT_OK(producer_->Produce({.value = value}));
+    ASSERT_OK(producer_->Flush());
+  }
+  EXPECT_EQ(requests_[0], 3);
 }
 
 TEST(ProducerTest, ACallbackCannotWaitForItsOwnProducer) {

@@ -1,15 +1,21 @@
 // Reading topics with the C++ library: invalid positions, recreated topics, and all partitions in
 // one loop.
 #include <algorithm>
+#include <array>
+#include <atomic>
 #include <set>
+#include <thread>
 
+#include "base/status_testing.h"
 #include "cairn/admin.h"
 #include "cairn/error.h"
 #include "cairn/group_admin.h"
 #include "cairn/group_consumer.h"
 #include "cairn/producer.h"
 #include "cairn/topic_reader.h"
+#include "cairn/transactions.h"
 #include "cairn/v1/groups.grpc.pb.h"
+#include "client/partitioner.h"
 #include "server/server_testing.h"
 
 namespace cairn::server {
@@ -172,6 +178,99 @@ TEST_F(ReadersTest, ARunningProducerFollowsTheSizeLimitsOfItsTopic) {
   EXPECT_FALSE(stores(1, 5'000));
   ASSERT_TRUE(admin.AlterTopic("sized", {.max_record_bytes = 6'000}).ok());
   EXPECT_TRUE(Await([&] { return stores(1, 5'000); }));
+}
+
+TEST_F(ReadersTest, ARunningProducerStoresEachRecordOnceAndInOrderWhilePartitionsAreAdded) {
+  ASSERT_OK(CreateTopic("growing", 2));
+  const auto producer =
+      Producer::Create(client_, {.topic = "growing", .buffer_bytes = 1 << 20}).value();
+  // A key's records must be acknowledged in their order, whatever their partitions.
+  constexpr size_t kKeys = 8;
+  std::array<std::atomic<int>, kKeys> acknowledged{};
+  std::array<std::atomic<int32_t>, kKeys> last_partition{};
+  std::atomic<bool> stops = false;
+  const auto write = [&](size_t key) {
+    for (int number = 0, after_stop = 0; after_stop < 2; ++number, after_stop += stops ? 1 : 0) {
+      EXPECT_OK(producer->Produce({.key = std::to_string(key), .value = std::to_string(number)},
+                                  [&, key, number](const absl::StatusOr<Delivery>& delivery) {
+                                    ASSERT_OK(delivery);
+                                    EXPECT_EQ(acknowledged[key]++, number);
+                                    last_partition[key] = delivery->partition;
+                                  }));
+      if (number % 100 == 99) {
+        EXPECT_OK(producer->Flush());
+      }
+    }
+  };
+  std::vector<std::thread> writers;
+  writers.reserve(kKeys);
+  for (size_t key = 0; key < kKeys; ++key) writers.emplace_back(write, key);
+  for (const int32_t count : {3, 7}) {
+    EXPECT_OK(Admin(client_).AddPartitions("growing", count));
+    EXPECT_TRUE(Await([&] {
+      return Admin(client_).DescribeTopic("growing").ok() && producer->partition_count() == count;
+    }));
+  }
+  stops = true;
+  for (std::thread& writer : writers) writer.join();
+  ASSERT_OK(producer->Close());
+
+  std::array<int, kKeys> stored{};
+  auto records = ReadTopic(client_, {.topic = "growing"});
+  for (const GroupRecord& record : records) ++stored.at(std::stoul(std::string(*record.key)));
+  ASSERT_OK(records.status());
+  for (size_t key = 0; key < kKeys; ++key) {
+    EXPECT_EQ(stored[key], acknowledged[key]);
+    EXPECT_EQ(last_partition[key], client::PartitionForKey(std::to_string(key), 7));
+  }
+}
+
+TEST_F(ReadersTest, IdleProducersFollowThePartitionCount) {
+  const auto other_client = [this] {
+    return Client::Create({.address = server_->address()}).value();
+  };
+  ASSERT_OK(CreateTopic("idle", 1));
+  const auto producer = Producer::Create(other_client(), {.topic = "idle"}).value();
+  const auto transactional = TransactionalProducer::Create(other_client(), {.id = "idle"}).value();
+  const auto commits_to_two = [&] {
+    EXPECT_OK(transactional->Produce("idle", {.key = "abc", .value = "v"}));
+    EXPECT_OK(transactional->Commit());
+    const TopicInfo topic = Admin(client_).DescribeTopic("idle").value();
+    return topic.partition_count > 2 && topic.partitions[2].high_watermark > 0;
+  };
+  ASSERT_FALSE(commits_to_two());
+
+  ASSERT_OK(Admin(client_).AddPartitions("idle", 5));
+  EXPECT_TRUE(Await([&] { return producer->partition_count() == 5; }));
+  EXPECT_TRUE(Await(commits_to_two));
+
+  ASSERT_NO_FATAL_FAILURE(Recreate("idle", 2));
+  ASSERT_TRUE(Await([&] { return producer->partition_count() == 2; }));
+  for (int key = 0; key < 20; ++key)
+    ASSERT_OK(producer->Produce({.key = std::to_string(key), .value = "v"}));
+  EXPECT_OK(producer->Close());
+}
+
+TEST_F(ReadersTest, AGroupBehindRetentionContinuesWithTheOldestRecordWhateverItsStart) {
+  ASSERT_OK(CreateTopic("expiring"));
+  Fill("expiring", "v", 10);
+  GroupRecord record;
+  {
+    const auto first =
+        GroupConsumer::Create(client_, {.group = "late", .topics = {"expiring"}}).value();
+    ASSERT_EQ(first->Next(record, kSlowMs), Result::kRecord);
+    first->Done();
+    ASSERT_OK(first->Close());
+  }
+  ASSERT_OK(Admin(client_).DeleteRecords({.topic = "expiring", .value = 5}));
+
+  const auto later = StartAt::Timestamp(std::chrono::system_clock::now() + std::chrono::hours(1));
+  const auto member =
+      GroupConsumer::Create(
+          client_, {.group = "late", .topics = {"expiring"}, .start = later, .stop_at_end = true})
+          .value();
+  ASSERT_EQ(member->Next(record, kSlowMs), Result::kRecord) << member->status();
+  EXPECT_EQ(record.offset, 5U);
 }
 
 TEST_F(ReadersTest, AClientHasMoreStreamsThanOneConnectionAllows) {

@@ -31,12 +31,13 @@ struct SenderContext {
 
   const std::shared_ptr<Client> client;
   const ProducerOptions options;
-  const int32_t partition_count;
+  std::atomic<int32_t> partition_count;             // changed by the timer thread
   const std::shared_ptr<const TopicLimits> limits;  // shared with Brokers
   BufferBudget budget;
   const std::shared_ptr<OpenCalls> open_calls = std::make_shared<OpenCalls>();
 
-  std::atomic<bool> cancelled = false;  // by Producer::Cancel
+  std::atomic<bool> cancelled = false;   // by Producer::Cancel
+  std::atomic<bool> has_failed = false;  // any batch, ever
 
   // The partition that records without a key go to, until a batch of it is closed.
   std::atomic<int32_t> sticky_partition = 0;

@@ -163,6 +163,8 @@ class TransactionalProducer::Impl {
   struct Topic {
     int32_t partitions = 0;
     size_t batch_bytes = 0;
+    std::chrono::steady_clock::time_point described_at;
+    bool is_in_transaction = false;  // so its partition count stays as it is
   };
   struct Partition {
     int32_t sequence = 0;
@@ -171,12 +173,22 @@ class TransactionalProducer::Impl {
   };
 
   absl::StatusOr<Topic> FindTopic(const std::string& name) {
-    if (const auto known = topics_.find(name); known != topics_.end()) return known->second;
+    if (const auto known = topics_.find(name); known != topics_.end()) {
+      Topic& topic = known->second;
+      topic.is_in_transaction =
+          topic.is_in_transaction ||
+          std::chrono::steady_clock::now() - topic.described_at < client::kPartitionCountAge;
+      if (topic.is_in_transaction) return topic;
+    }
+
     CAIRN_ASSIGN_OR_RETURN(const TopicInfo info, Admin(client_).DescribeTopic(name));
     const auto limit =
         static_cast<size_t>(info.settings.max_batch_bytes.value_or(kTransactionBatchBytes));
-    return topics_[name] = {std::max(info.partition_count, 1),
-                            std::min(limit, kTransactionBatchBytes)};
+    const int32_t count = client_->impl().brokers().LimitsOf(name)->partition_count;
+    return topics_[name] = {.partitions = std::max(count, 1),
+                            .batch_bytes = std::min(limit, kTransactionBatchBytes),
+                            .described_at = std::chrono::steady_clock::now(),
+                            .is_in_transaction = true};
   }
 
   absl::Status Add(const std::string& name, const Record& record, std::optional<int32_t> chosen) {
@@ -248,6 +260,7 @@ class TransactionalProducer::Impl {
       producer_ = response.producer();
     }
     if (!failure_.ok()) topics_.clear();  // a topic may have been created again
+    for (auto& [name, topic] : topics_) topic.is_in_transaction = false;
     open_ = committing_ = prepared_ = false;
     failure_ = absl::OkStatus();
     partitions_.clear();

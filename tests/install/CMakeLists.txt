@@ -1,5 +1,7 @@
 cairn_script_test(install/example-builds-against-the-installed-package
   COMMAND tests/install/example_test ${CMAKE_BINARY_DIR} LABELS install TIMEOUT 600)
+cairn_script_test(install/public-headers-compile-without-warnings
+  COMMAND tests/install/headers_test LABELS install TIMEOUT 120)
 cairn_script_test(install/fetched-without-what-the-server-needs
   COMMAND tests/install/fetched_test LABELS install TIMEOUT 300)
 cairn_script_test(install/service-manager-hears-of-start-and-stop
