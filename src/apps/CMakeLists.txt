@@ -9,6 +9,7 @@ cairn_layer(apps EXCEPTIONS
           records/consume_group.cc interrupt.cc storage/journal_overlay.cc log_verify.cc records/encoding_hint.cc records/output_writer.cc
           records/produce_source.cc records/annotated_json.cc records/record_json.cc records/record_printer.cc records/record_reader.cc
           records/input_ledger.cc records/partition_starts.cc records/resume_advice.cc records/written_json.cc
+          records/topic_output.cc records/transaction_wait.cc
           records/start_position.cc records/wanted_records.cc report.cc output/safe_output.cc stored_log.cc
           queues/consume_queue.cc queues/job_admission.cc queues/job_command.cc
   COLD admin/balance_text.cc certificate_files.cc cluster_json.cc cluster_view.cc command.cc help/command_page.cc commands/acl.cc

@@ -66,7 +66,7 @@ absl::StatusOr<bool> RecordSearch::ScanWindow(PartitionId number, Place& place,
     CAIRN_ASSIGN_OR_RETURN(const std::string_view section,
                            log::UncompressedRecords(entry, scratch));
     read_bytes += section.size();
-    if (!decoder_.may_decode() && !query_.filter.MayMatch(section)) {
+    if (MaySkip(section, entry.header.base_timestamp_ms)) {
       oldest_ms = std::min(oldest_ms, entry.header.max_timestamp_ms);
       continue;
     }
@@ -77,7 +77,7 @@ absl::StatusOr<bool> RecordSearch::ScanWindow(PartitionId number, Place& place,
       if (!more || offset >= place.end) break;
       if (offset < first) continue;
       oldest_ms = std::min(oldest_ms, record.timestamp_ms);
-      if (!Wants(record)) continue;
+      if (!Wants(number, record, offset)) continue;
       matches.push_back({offset, record.timestamp_ms, RowOf(number, record, offset)});
       held_bytes += matches.back().row.size();
       // The oldest matches are dropped, and found again by a later window.

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "base/json.h"
 #include "base/json_bytes.h"
@@ -30,6 +31,35 @@ std::string_view WithoutTrailingZeros(std::string_view number) {
   if (number.find('.') == number.npos || HasExponent(number)) return number;
   number = number.substr(0, number.find_last_not_of('0') + 1);
   return number.ends_with('.') ? number.substr(0, number.size() - 1) : number;
+}
+
+// Such a value may have fields that only a schema shows. Text that is not JSON has none.
+bool IsBinary(std::string_view value) {
+  if (value.starts_with('{') && value.ends_with('}')) return false;
+  const auto is_control = [](unsigned char byte) {
+    return byte < ' ' && !absl::ascii_isspace(byte) && byte != '\x1b';  // ESC colours logs
+  };
+  return std::ranges::any_of(value, is_control) || !base::IsUtf8(value);
+}
+
+absl::Status Undecoded(std::string_view part, std::string_view why) {
+  return absl::FailedPreconditionError(base::StrCat("its ", part, " cannot be decoded: ", why));
+}
+
+// For a record whose text or field does not match.
+absl::Status CheckSearched(const RecordFilter& filter, const log::RecordView& record,
+                           const decoding::DecodedRecord& key,
+                           const decoding::DecodedRecord& value) {
+  using decoding::RecordDecoder;
+  if (const std::string why = RecordDecoder::ValueFailure(record, value); !why.empty()) {
+    return Undecoded("value", why);
+  }
+  if (filter.has_field() && value.json.empty() && IsBinary(record.value.value_or(""))) {
+    return Undecoded("value", "it is binary, and has no schema");
+  }
+  if (RecordDecoder::MayHaveBinaryKey(record)) return absl::OkStatus();
+  const std::string why = RecordDecoder::KeyFailure(record, key);
+  return why.empty() ? absl::OkStatus() : Undecoded("key", why);
 }
 
 }  // namespace
@@ -78,24 +108,30 @@ bool RecordFilter::Matches(const log::RecordView& record) const {
   });
 }
 
-bool MatchesDecoded(const RecordFilter& filter, const log::RecordView& record,
-                    const decoding::RecordDecoder& decoder, std::string* failure) {
-  const auto json_of = [failure](decoding::DecodedRecord decoded) {
-    if (failure != nullptr && decoded.json.empty() && !decoded.note.empty())
-      *failure = decoded.note;
-    return std::move(decoded.json);
-  };
+absl::StatusOr<bool> MatchesDecoded(const RecordFilter& filter, const log::RecordView& record,
+                                    const decoding::RecordDecoder& decoder) {
   if (filter.key() && record.key != *filter.key()) {
-    const std::string json = json_of(decoder.KeyOf(record));
-    if (json.empty()) return false;
-    const Json key = base::ParseJson(json);
-    if (json != *filter.key() && key != Json(*filter.key())) return false;
+    const decoding::DecodedRecord key = decoder.KeyOf(record);
+    if (const std::string why = decoding::RecordDecoder::KeyFailure(record, key); !why.empty()) {
+      return Undecoded("key", why);
+    }
+    if (key.json.empty()) return false;
+    if (key.json != *filter.key() && base::ParseJson(key.json) != Json(*filter.key())) return false;
   }
   if (filter.Matches(record)) return true;
-  if (!decoder.may_decode()) return false;
-  const std::string key = json_of(decoder.KeyOf(record));
-  const std::string value = json_of(decoder.ValueOf(record));
-  return (!key.empty() || !value.empty()) && filter.Matches({.key = key, .value = value});
+
+  const decoding::DecodedRecord key = decoder.KeyOf(record);
+  const decoding::DecodedRecord value = decoder.ValueOf(record);
+  const bool is_decoded = !key.json.empty() || !value.json.empty();
+  if (is_decoded && filter.Matches({.key = key.json, .value = value.json})) return true;
+  CAIRN_RETURN_IF_ERROR(CheckSearched(filter, record, key, value));
+  return false;
+}
+
+bool MayNeedSchema(const RecordFilter& filter, const log::RecordView& record) {
+  static const auto* const kNone = new decoding::DecodedRecord();
+  if (filter.key() && !decoding::RecordDecoder::KeyFailure(record, *kNone).empty()) return true;
+  return filter.has_condition() && !CheckSearched(filter, record, *kNone, *kNone).ok();
 }
 
 bool RecordFilter::MayMatch(std::string_view records) const {

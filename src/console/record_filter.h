@@ -41,6 +41,7 @@ class RecordFilter {
   bool takes_all() const { return !has_condition() && !key_; }
   // True if there is a text or a field.
   bool has_condition() const { return pattern_ != nullptr || !field_.empty(); }
+  bool has_field() const { return !field_.empty(); }
   // Checks the text and the field; MatchesDecoded also checks the key.
   bool Matches(const log::RecordView& record) const;
   // False: none of the records in these bytes matches.
@@ -63,9 +64,12 @@ class RecordFilter {
   std::unique_ptr<re2::RE2> number_pattern_;  // finds the ways to write it
 };
 
-// Like filter.Matches, on the raw record or on its decoded form. If the record cannot be
-// decoded, the reason is stored in `failure`.
-bool MatchesDecoded(const RecordFilter& filter, const log::RecordView& record,
-                    const decoding::RecordDecoder& decoder, std::string* failure = nullptr);
+// Like filter.Matches, on the raw record or on its decoded form. Errors: FAILED_PRECONDITION if the
+// record does not match, but a part that might cannot be decoded.
+absl::StatusOr<bool> MatchesDecoded(const RecordFilter& filter, const log::RecordView& record,
+                                    const decoding::RecordDecoder& decoder);
+
+// True if MatchesDecoded may fail for a decoder without schemas. Much faster than that function.
+bool MayNeedSchema(const RecordFilter& filter, const log::RecordView& record);
 
 }  // namespace cairn::console

@@ -131,7 +131,7 @@ absl::Status RecordSearch::Scan(PartitionId number, Place& place) {
   if (!too_old) {
     CAIRN_ASSIGN_OR_RETURN(section, log::UncompressedRecords(entry, scratch));
   }
-  if (too_old || (!decoder_.may_decode() && !query_.filter.MayMatch(section))) {
+  if (too_old || MaySkip(section, header.base_timestamp_ms)) {
     scanned_ += header.end_offset().value() - std::max(place.next, header.base_offset).value();
     place.next = header.end_offset();
     ++place.at;
@@ -150,15 +150,36 @@ absl::Status RecordSearch::Scan(PartitionId number, Place& place) {
     if (offset < place.next) continue;
     place.next = offset + 1;
     ++scanned_;
-    if (Wants(record)) AddRow(RowOf(number, record, offset));
+    if (Wants(number, record, offset)) AddRow(RowOf(number, record, offset));
   }
   return absl::OkStatus();
 }
 
-bool RecordSearch::Wants(const log::RecordView& record) {
+bool RecordSearch::MaySkip(std::string_view section, int64_t base_timestamp_ms) const {
+  if (decoder_.may_decode() || query_.filter.MayMatch(section)) return false;
+
+  log::RecordsReader reader(section, base_timestamp_ms);
+  log::RecordView record;
+  while (true) {
+    const absl::StatusOr<bool> more = reader.Next(record);
+    if (!more.ok()) return false;  // the scan reports it
+    if (!*more) return true;
+    if (MayNeedSchema(query_.filter, record)) return false;
+  }
+}
+
+bool RecordSearch::Wants(PartitionId number, const log::RecordView& record, Offset offset) {
   if (query_.from_ms && record.timestamp_ms < *query_.from_ms) return false;
   if (query_.until_ms && record.timestamp_ms >= *query_.until_ms) return false;
-  return MatchesDecoded(query_.filter, record, decoder_, &note_);
+  const absl::StatusOr<bool> matches = MatchesDecoded(query_.filter, record, decoder_);
+  if (matches.ok()) return *matches;
+
+  if (!errors_.contains(number)) {
+    note_ = base::StrCat("the record at offset ", offset.value(), " cannot be searched, because ",
+                         base::StdView(matches.status().message()));
+    errors_[number] = absl::Status(matches.status().code(), note_);
+  }
+  return false;
 }
 
 std::string RecordSearch::RowOf(PartitionId number, const log::RecordView& record,

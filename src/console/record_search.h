@@ -40,7 +40,7 @@ class RecordSearch {
   //
   // `at`: where to continue. `scanned`: records checked by this call. `left`: about how many
   // records follow `at`. "ends" has the end of each partition in the form of `at`, and "note" says
-  // why a record could not be decoded, if there was one.
+  // why a record could not be searched, if there was one. Its partition is then in "errors".
   std::string Json() const;
 
  private:
@@ -78,7 +78,10 @@ class RecordSearch {
   // The number of matches that each partition may hold back.
   size_t MatchesPerPartition() const;
 
-  bool Wants(const log::RecordView& record);
+  // True if no record of the batch needs to be matched.
+  bool MaySkip(std::string_view section, int64_t base_timestamp_ms) const;
+  // A record that cannot be searched becomes an error of its partition, whose search continues.
+  bool Wants(PartitionId number, const log::RecordView& record, Offset offset);
   std::string RowOf(PartitionId number, const log::RecordView& record, Offset offset) const;
   void AddRow(const std::string& row);
   bool IsFull() const;

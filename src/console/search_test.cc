@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 
+#include "base/status_testing.h"
 #include "base/strings.h"
 #include "env/raw_client_testing.h"
 #include "log/records.h"
@@ -110,6 +111,30 @@ TEST_F(SearchTest, ReturnsTheNewestRecordsOfAllPartitionsFirst) {
   const Json first = Search("topic=orders&order=newest&limit=7");
   EXPECT_EQ(first["scanned"].get<int>() + first["left"].get<int>(), 100);
   EXPECT_EQ(first["ends"], "0:60,1:20,2:20,3:0");
+}
+
+TEST_F(SearchTest, ARecordThatCannotBeSearchedIsAnErrorOfItsPartition) {
+  ASSERT_OK(CreateTopic("orders", 3));
+  const std::string tagged = std::string("\0\0\0\0\7", 5) + "data";
+  Store(0, "k", tagged, 1);
+  Store(0, "k", R"({"id":17})", 2);
+  Store(1, tagged, "text", 3);
+  Store(2, "k", "\x08\x11", 4);
+  Store(2, std::string("\0\0\0\0\7\0\0\0", 8), "a 64-bit key", 5);
+
+  const auto failed_partitions = [this](const std::string& query) {
+    std::vector<int> partitions;
+    const Json answer = Search("topic=orders&" + query);
+    for (const Json& error : answer["errors"]) partitions.push_back(error["partition"].get<int>());
+    return partitions;
+  };
+  for (const std::string order : {"&order=oldest", "&order=newest"}) {
+    EXPECT_THAT(failed_partitions("field=id&text=17" + order), testing::ElementsAre(0, 1, 2));
+    EXPECT_THAT(failed_partitions("text=absent" + order), testing::ElementsAre(0, 1));
+    EXPECT_THAT(failed_partitions("key=absent" + order), testing::ElementsAre(1, 2));
+    EXPECT_THAT(failed_partitions("limit=50" + order), IsEmpty());
+    EXPECT_EQ(Search("topic=orders&field=id&text=17" + order)["records"].size(), 1U);
+  }
 }
 
 TEST_F(SearchTest, SaysWhatIsWrongWithAQuestion) {

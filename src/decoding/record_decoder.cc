@@ -86,6 +86,19 @@ absl::Status RecordDecoder::FetchSchema(Part part, std::string_view bytes,
           base::StrCat("cannot fetch the registry schema ", tag.ToString(), ": ", found.message())};
 }
 
+std::string RecordDecoder::Failure(std::string_view bytes, std::string_view header,
+                                   const DecodedRecord& decoded) {
+  if (!decoded.json.empty()) return "";
+  if (!decoded.note.empty()) return decoded.note;
+
+  auto tag = base::SchemaTag::Read(header);
+  if (tag.empty()) {
+    tag = base::SchemaTag::Read(bytes);
+    if (tag.size_bytes != kIdBytes || !IsLikelyId(tag.id)) return "";
+  }
+  return base::StrCat("it names registry schema ", tag.ToString(), ", which is unknown");
+}
+
 std::optional<DecodedRecord> RecordDecoder::DecodeWithTag(Part part, std::string_view header,
                                                           std::string_view bytes) const {
   const auto tag = base::SchemaTag::Read(header.empty() ? bytes : header);

@@ -82,6 +82,26 @@ class RecordDecoder {
     return FetchSchema(Part::kValue, *record.value, LastHeader(record, base::kValueSchemaHeader));
   }
 
+  // Why a key or value that has a schema, or names one, has no JSON in `decoded`. Empty if it has
+  // JSON, or no schema.
+  template <typename Record>
+  static std::string KeyFailure(const Record& record, const DecodedRecord& decoded) {
+    if (!record.key) return "";
+    return Failure(*record.key, LastHeader(record, base::kKeySchemaHeader), decoded);
+  }
+  template <typename Record>
+  static std::string ValueFailure(const Record& record, const DecodedRecord& decoded) {
+    if (!record.value) return "";
+    return Failure(*record.value, LastHeader(record, base::kValueSchemaHeader), decoded);
+  }
+  // True if the key has the size of a 64-bit integer or a UUID, and begins like a schema ID, as
+  // many of those do. If it cannot be decoded, it has no text or fields.
+  template <typename Record>
+  static bool MayHaveBinaryKey(const Record& record) {
+    if (!record.key || base::SchemaTag::Read(*record.key).empty()) return false;
+    return record.key->size() == sizeof(int64_t) || record.key->size() == 2 * sizeof(int64_t);
+  }
+
  private:
   enum class Part : uint8_t { kKey, kValue };
 
@@ -93,6 +113,9 @@ class RecordDecoder {
     }
     return value;
   }
+
+  static std::string Failure(std::string_view bytes, std::string_view header,
+                             const DecodedRecord& decoded);
 
   const RecordFormat* FormatOf(Part part) const {
     return (part == Part::kKey ? key_ : value_).get();

@@ -116,8 +116,8 @@ for (const topic of ["by-protobuf", "by-avro", "by-cbor", "by-msgpack"]) {
     await page.getByLabel("Match").selectOption("field");
     await page.locator('input[name="field"]').fill("customer.name");
     await page.getByRole("button", { name: "Search", exact: true }).click();
-    await page.locator("#records-range", { hasText: "1 record found in all" }).waitFor();
-    await page.getByText("Some records could not be decoded").waitFor();
+    await page.locator("#records-range", { hasText: /^1 record found in \d.*incomplete/ }).waitFor();
+    await page.getByText("the record at offset 2 cannot be searched").waitFor();
     const [saved] = await Promise.all([
       page.waitForEvent("download"),
       page.getByRole("button", { name: "Save" }).click(),
@@ -127,15 +127,9 @@ for (const topic of ["by-protobuf", "by-avro", "by-cbor", "by-msgpack"]) {
     assert.ok(record.value_base64 ?? record.value, "with its bytes");
 
     const options = ["--addr", node.rpc, "--record-schemas", schemas];
-    const { stdout } = await run(kCairn, [
-      "consume",
-      topic,
-      ...options,
-      "--field",
-      "customer.name",
-      "--find",
-      "customer-2",
-    ]);
+    const search = ["consume", topic, ...options, "--field", "customer.name", "--find", "customer-2"];
+    await assert.rejects(run(kCairn, search), /cannot search the record at offset 2/);
+    const { stdout } = await run(kCairn, [...search, "--allow-undecoded"]);
     assert.equal(JSON.parse(stdout).customer.name, "customer-2");
   });
 }

@@ -78,8 +78,8 @@ class Registry(http.server.BaseHTTPRequestHandler):
         )
 
 
-def cairn(*words):
-    return subprocess.run([CAIRN, *words], capture_output=True, text=True, errors="replace", check=True)
+def cairn(*words, check=True):
+    return subprocess.run([CAIRN, *words], capture_output=True, text=True, errors="replace", check=check)
 
 
 def protobuf_order():
@@ -140,6 +140,11 @@ def check(address, url, flags):
     def consume(topic, *more):
         return cairn("consume", topic, "--addr", address, *more)
 
+    def failure(topic, *more):
+        done = cairn("consume", topic, "--addr", address, "--timeout", "2", *more, check=False)
+        assert (done.returncode, done.stdout) == (1, ""), done
+        return done.stderr
+
     def get(path):
         with urllib.request.urlopen(f"http://{address}{path}") as response:
             return json.load(response)
@@ -158,13 +163,13 @@ def check(address, url, flags):
     ] == [7, 4, 1]
     assert len(lookups) == len(set(lookups)), lookups
 
-    assert "does not have /schemas/ids/77" in consume("unknown", *flags).stderr
+    assert "does not have /schemas/ids/77" in failure("unknown", *flags)
     assert "does not have /schemas/ids/77" in get("/search.json?topic=unknown&field=id")["note"]
-    assert "timed out" in consume("hangs", *flags).stderr
-    assert "certificate" in consume("unknown", *flags[:4]).stderr
+    assert "timed out" in failure("hangs", *flags)
+    assert "certificate" in failure("unknown", *flags[:4])
     for credentials, note in (("reader:wrong", "denied access (HTTP 401)"), ("token\r\n", "does not have")):
         (WORK / "credentials").write_text(credentials)
-        assert note in consume("unknown", *flags).stderr, credentials
+        assert note in failure("unknown", *flags), credentials
 
 
 def main():

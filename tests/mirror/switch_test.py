@@ -283,8 +283,8 @@ class SwitchTest(unittest.TestCase):
         self.west.run(*self.promote, "--force")
         produce(self.west, self.topic, 0, 20)
         self.west.fails("mirror", "verify", self.topic, saying="offsets 10 to 15 were never copied")
-        saved = self.east.attempt("consume", self.topic, "--from", "10")
-        self.assertEqual(saved.stdout, "")
+        saved = self.east.attempt("consume", self.topic, "--from", "10", "--timeout", "2")
+        self.assertEqual((saved.returncode, saved.stdout), (1, ""))
         self.assertIn("open transaction at offset 10", saved.stderr)
         transaction.end(commits=False)
 

@@ -87,10 +87,46 @@ class LoadTest(WithCluster):
                 self.cairn.run("produce", topic, "--jsonl", "--skip", advice["skip"], stdin=jsonl(lines))
                 self.assert_loaded_once_in_order(topic, lines)
 
-    def test_partitions_are_kept_or_the_command_says_so(self):
-        lines = [{"partition": number % 3, "key": "same", "value": str(number)} for number in range(6)]
-        done = self.cairn.attempt("produce", self.topic("moved", "-p", "3"), "--jsonl", stdin=jsonl(lines))
-        self.assertRegex(done.stderr, "4 records are in another partition.*--keep-partitions")
+    def test_mixed_line_endings_need_a_choice(self):
+        for style, last in (("lf", "b\r"), ("crlf", "b")):
+            topic = self.topic(f"mixed-{style}")
+            self.cairn.fails("produce", topic, stdin="a\nb\r\n", saying="line 2 .*--line-endings.*--skip 1")
+            self.cairn.run("produce", topic, "--line-endings", style, "--skip", "1", stdin="a\nb\r\n")
+            self.assertEqual([one["value"] for one in self.records(topic)], ["a", last])
+
+    def test_a_running_load_follows_added_partitions(self):
+        command = self.cairn.command("produce", self.topic("grown"), "--key", "abc")
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.DEVNULL}
+        with subprocess.Popen(command, **pipes, text=True, env=self.lab.environment) as load:
+            sent = []
+
+            def send():
+                sent.append(str(len(sent)))
+                print(sent[-1], file=load.stdin, flush=True)
+                return self.cairn.ends("grown")
+
+            wait_until(lambda: any(send()), "it has begun")
+            self.cairn.run("topic", "alter", "grown", "--partitions", "5")
+            wait_until(lambda: send()[2], "the key has moved")
+        self.assertEqual((load.returncode, self.values("grown")), (0, sent))
+
+    def test_lines_without_a_key_stay_with_their_partition(self):
+        lines = [{"partition": number % 3, "value": str(number)} for number in range(6)]
+        for count, values in ((3, "031425"), (2, "023514")):
+            topic = self.topic(f"together-{count}", "-p", str(count))
+            self.cairn.run("produce", topic, "--jsonl", stdin=jsonl(lines))
+            self.assertEqual(self.values(topic), list(values))
+        self.cairn.fails("produce", topic, "--jsonl", stdin='{"partition": "1"}', saying="a partition number")
+
+    def test_a_key_that_names_another_partition_needs_a_choice(self):
+        lines = [{"partition": number % 3, "key": "abc", "value": str(number)} for number in range(6)]
+        error = self.failed_load(self.topic("moved", "-p", "3"), lines)
+        self.assertRegex(error["message"], "line 2 .*--keep-partitions.*--ignore-partitions.*--skip 1")
+        moved = self.cairn.run(
+            "produce", "moved", "--jsonl", "--ignore-partitions", "--skip", "1", "-o", "json", stdin=jsonl(lines)
+        )
+        self.assertEqual(json.loads(moved)["moved_records"], 4)
+        self.assert_loaded_once_in_order("moved", lines)
 
         keep = ("produce", self.topic("kept", "-p", "3"), "--jsonl", "--keep-partitions")
         self.assertEqual(self.cairn.attempt(*keep, stdin=jsonl(lines)).stderr, "")
@@ -99,15 +135,92 @@ class LoadTest(WithCluster):
         self.cairn.fails(*keep, stdin='{"value": "v"}', saying="line 1 .*requires a partition")
 
 
+class SearchTest(WithCluster):
+    ORDER = '{"type": "record", "name": "Order", "fields": [{"name": "customer", "type": "string"}]}'
+
+    def orders(self, name):
+        self.cairn.run("schema", "register", f"{name}-value", self.lab.write("order.avsc", self.ORDER))
+        self.cairn.run("schema", "register", f"{name}-key", self.lab.write("key.avsc", '"string"'))
+        flags = ("--encode", "--key-field", "customer", "--key-schema", f"{name}-key", "--json-value")
+        customers = jsonl({"customer": one} for one in ("ann", "bob", "ann"))
+        self.cairn.run("produce", self.topic(name), *flags, stdin=customers)
+        return name
+
+    def store(self, topic, **parts):
+        line = {f"{part}_base64": base64.b64encode(data).decode() for part, data in parts.items()}
+        self.cairn.run("produce", topic, "--jsonl", stdin=jsonl([line]))
+
+    def offsets(self, topic, *flags):
+        return [one["offset"] for one in self.records(topic, *flags)]
+
+    def test_filters_match_decoded_records_in_a_pipe(self):
+        topic = self.orders("piped")
+        for flags in (("--field", "customer", "--find", "ann"), ("--key", "ann"), ("--find", '"ann"')):
+            self.assertEqual(self.offsets(topic, *flags), [0, 2])
+        self.assertEqual(self.offsets(topic, "--key", "bob", "--group", "searchers"), [1])
+        self.assertRegex(self.cairn.run("consume", topic, "--key", "bob"), r"(?s)\A\0.{4}\x06bob\n\Z")
+
+    def test_a_record_that_cannot_be_decoded_fails_the_command(self):
+        unknown = (70_000).to_bytes(5, "big") + b"\x06ann"
+        truncated = self.records(self.orders("whole"))[0]["value"].encode()[:-1]
+        for name, parts, flags in (
+            ("unknown", {"value": unknown}, ("--field", "customer", "--find", "ann")),
+            ("truncated", {"value": truncated}, ("--find", "ann")),
+            ("schemaless", {"value": b"\x06ann"}, ("--field", "customer", "--find", "ann")),
+            ("unknown-key", {"key": unknown, "value": b"text"}, ("--key", "ann")),
+        ):
+            with self.subTest(name):
+                self.store(self.orders(name), **parts)
+                # The second run of the group shows that the record was not committed.
+                for group in ((), ("--group", name), ("--group", name)):
+                    self.cairn.fails(
+                        "consume", name, *flags, *group, saying=f"search the record at offset 3 of {name}/0"
+                    )
+                self.assertEqual(self.offsets(name, *flags, "--allow-undecoded"), [0, 2])
+
+        printed = self.cairn.attempt("consume", "truncated", "--decode")
+        self.assertEqual((printed.returncode, len(printed.stdout.splitlines())), (1, 3))
+        self.assertEqual(len(self.values("truncated", "--decode", "--allow-undecoded")), 4)
+        self.assertIn("value_note", self.records("truncated", "--decode")[3])
+
+    def test_integer_keys_and_plain_text_do_not_fail_a_search(self):
+        self.store(self.orders("mixed"), key=(1 << 24).to_bytes(8, "big"), value=b"text")
+        self.store("mixed", key=(1 << 40).to_bytes(8, "big"))
+        self.assertEqual(self.offsets("mixed", "--field", "customer", "--find", "bob"), [1])
+
+
 class PositionTest(WithCluster):
     nodes = 2  # with one replica, so that the node that counts lacks some partitions
 
-    def transact(self, topic, partition, values, *, commit):
+    def begin(self, topic, partition, values):
+        """Returns the function that ends the transaction."""
         producer = self.cairn.call_until_ok("cairn.v1.Transactions/InitProducer", {"id": topic})["producer"]
         batch = {"topic": topic, "partition": partition, "records": [{"value": encoded(one)} for one in values]}
         session = {"id": topic, "producer": producer}
         self.cairn.call_until_ok("cairn.v1.Transactions/WriteRecords", session | {"batches": [batch]})
-        self.cairn.call_until_ok("cairn.v1.Transactions/EndTransaction", session | {"commit": commit})
+        end = "cairn.v1.Transactions/EndTransaction"
+        return lambda *, commit: self.cairn.call_until_ok(end, session | {"commit": commit})
+
+    def transact(self, topic, partition, values, *, commit):
+        self.begin(topic, partition, values)(commit=commit)
+
+    def test_a_read_waits_for_an_open_transaction_or_fails(self):
+        topic = self.topic("held", "-p", "2", "-r", "1")
+        self.cairn.run("produce", topic, "-p", "0", stdin="first\n")
+        end = self.begin(topic, 1, ["open"])
+        self.cairn.run("produce", topic, "-p", "1", stdin="hidden\n")
+
+        short = self.cairn.attempt("consume", topic, "--timeout", "2")
+        self.assertEqual((short.returncode, short.stdout), (1, "first\n"))
+        self.assertIn("partition 1 has an open transaction at offset 0", short.stderr)
+        self.assertEqual(self.values(topic, "-n", "1"), ["first"])
+        self.assertEqual(self.values(topic, "--until", "0") + self.values(topic, "--from", "latest"), [])
+
+        command = self.cairn.command("consume", topic, "--from", "-1", "--timeout", "60")
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=self.lab.environment) as reader:
+            self.assertEqual(reader.stdout.readline(), "first\n")
+            end(commit=True)
+            self.assertEqual((reader.stdout.read(), reader.wait()), ("hidden\n", 0))
 
     def test_the_last_records_are_those_that_a_reader_sees(self):
         topic = self.topic("payments", "-p", "2", "-r", "1")

@@ -590,6 +590,15 @@ class OutageTest(ValuesCase):
             self.cairn.run("consume", "filtered", *flags, "--field", "n", "--group", "readers"), '{"n":21}\n'
         )
 
+    def test_a_denied_schema_may_be_allowed_but_not_an_outage(self):
+        self.topic("denied", stored(value=value_with(7)))
+        search = ("consume", "denied", "--field", "n")
+        _, denying = self.registry(outage=403)
+        self.cairn.fails(*search, *denying, saying="cannot fetch the registry schema 7")
+        self.assertEqual(self.cairn.run(*search, *denying, "--allow-undecoded"), "")
+        _, down = self.registry()
+        self.cairn.fails(*search, *down, "--allow-undecoded", saying="cannot fetch the registry schema 7")
+
     def test_the_404_of_a_proxy_is_an_outage(self):
         _, flags = self.registry(outage=404)
         self.topic("proxied", stored(value=value_with(7)))

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/time/clock.h"
 #include "apps/command.h"
 #include "apps/flags/number_flag.h"
@@ -21,8 +22,9 @@
 #include "apps/records/consume_flags.h"
 #include "apps/records/output_writer.h"
 #include "apps/records/partition_starts.h"
-#include "apps/records/record_printer.h"
 #include "apps/records/start_position.h"
+#include "apps/records/topic_output.h"
+#include "apps/records/transaction_wait.h"
 #include "apps/records/wanted_records.h"
 #include "apps/report.h"
 #include "apps/schema/registry_client.h"
@@ -107,15 +109,16 @@ class PartitionsReader {
         wanted_(std::move(wanted)),
         client_(std::move(client)),
         until_(until),
-        printer_(flags.format, flags.key_separator, flags.annotates_json()),
-        decoder_(SchemasOf(flags, client_), flags.topics.front()),
+        topic_(flags, wanted_, SchemasOf(flags, client_), client_, flags.topics.front()),
         shows_partition_(partitions.size() > 1),
         progress_(flags, partitions) {}
 
-  // Reads the partition that `options` name.
-  absl::Status Read(const PartitionInfo& info, ConsumerOptions options, client::LogRange range) {
+  // Reads the partition that `options` name. Returns false if it has stopped before the end.
+  absl::StatusOr<bool> Read(const PartitionInfo& info, ConsumerOptions options,
+                            client::LogRange range) {
     client::PartitionReader reader(client_, std::move(options), std::move(range));
     bool first = true;
+    bool continues = true;
     ConsumedRecord record;
     while (!done()) {
       const Consumer::Result result = reader.Next(record, kLookMs);
@@ -125,13 +128,14 @@ class PartitionsReader {
         if (std::exchange(first, false)) progress_.Begin(info, record.offset);
         progress_.Show(++read_);
       }
-      CAIRN_ASSIGN_OR_RETURN(const bool continues, Print(record, info.partition));
+      CAIRN_ASSIGN_OR_RETURN(continues, Print(record, info.partition));
       if (!continues) break;
       // Flush when the buffer is full, and before any call that may wait.
       if (out_.full() || !reader.ready()) CAIRN_RETURN_IF_ERROR(out_.Flush());
     }
     CAIRN_RETURN_IF_ERROR(out_.Flush());
-    return reader.status();
+    CAIRN_RETURN_IF_ERROR(reader.status());
+    return continues && !done();
   }
 
   absl::Status Follow(client::TopicScan& scan) {
@@ -156,18 +160,23 @@ class PartitionsReader {
 
   bool done() const { return printed_ >= flags_.count || Interrupted(); }
 
+  // The offset up to which a partition that ends at `end` may have wanted records.
+  uint64_t WantedEnd(uint64_t end) const {
+    if (!until_ || until_->kind != StartAt::Kind::kOffset) return end;
+    return std::min(end, static_cast<uint64_t>(until_->value));
+  }
+
  private:
   // Prints the record if it is wanted. Returns false if its partition has reached --until.
   absl::StatusOr<bool> Print(const ConsumedRecord& record, int32_t partition) {
     if (IsBeyondUntil(record.offset, record.timestamp_ms)) return false;
-    if (absl::Status fetched = AwaitSchemas(flags_, decoder_, record); !fetched.ok()) {
+    const absl::StatusOr<bool> is_printed =
+        topic_.Append(record, partition, shows_partition_ ? partition : -1, out_.text());
+    if (!is_printed.ok()) {
       CAIRN_RETURN_IF_ERROR(out_.Flush());
-      return fetched;
+      return is_printed.status();
     }
-    if (wanted_.Has(record, decoder_)) {
-      printer_.Append(record, "", shows_partition_ ? partition : -1, decoder_, out_.text());
-      ++printed_;
-    }
+    if (*is_printed) ++printed_;
     return !IsBeyondUntil(record.offset + 1, record.timestamp_ms);
   }
 
@@ -181,8 +190,7 @@ class PartitionsReader {
   const WantedRecords wanted_;
   const std::shared_ptr<Client> client_;
   const std::optional<StartAt> until_;
-  const RecordPrinter printer_;
-  const decoding::RecordDecoder decoder_;
+  const TopicOutput topic_;
   bool shows_partition_;
   FileProgress progress_;
   uint64_t read_ = 0;
@@ -191,26 +199,39 @@ class PartitionsReader {
   OutputBuffer out_{output_};
 };
 
-absl::Status ReadInTurn(PartitionsReader& reader, ConsumerOptions options,
+// Reads all that it can before it reports a transaction that has stayed open.
+absl::Status ReadInTurn(PartitionsReader& reader, const std::shared_ptr<Client>& client,
+                        ConsumerOptions options, const StartPosition& from,
                         const std::vector<PartitionInfo>& partitions,
                         std::vector<client::PartitionStart> starts, client::TopicRanges& ranges) {
+  TransactionWait transactions(client->impl(), options.topic);
+  const bool wants_stored = from.last > 0 || from.at.kind != StartAt::Kind::kLatest;
+  absl::Status shortened;
   for (size_t i = 0; i < partitions.size() && !reader.done(); ++i) {
     options.partition = partitions[i].partition;
     options.start = starts[i].at;
     client::LogRange& range = starts[i].range;
+    uint64_t end = 0;  // the read is complete if the committed records reach it
     if (options.stop_at_end) {
       CAIRN_ASSIGN_OR_RETURN(range, ranges.Of(options.partition, client::RangeUse::kReadLimit));
-      if (range.is_valid && range.high_watermark < range.end) {
-        std::cerr << base::StrCat(
-            "note: partition ", options.partition, " has an open transaction at offset ",
-            range.high_watermark,
-            ", so the records from there on are not printed; see --isolation\n");
-      }
-      if (!options.linearizable && range.HasNothingFrom(options.start)) continue;
+      if (range.is_valid && wants_stored) end = reader.WantedEnd(range.end);
     }
-    CAIRN_RETURN_IF_ERROR(reader.Read(partitions[i], options, std::move(range)));
+    if (range.high_watermark < end) {
+      CAIRN_ASSIGN_OR_RETURN(range, transactions.Until(options.partition, end));
+      if (from.last > 0) {
+        CAIRN_ASSIGN_OR_RETURN(options.start, StartOfLast(client, options, range, from.last));
+      }
+    }
+
+    bool has_reached_end = true;
+    if (!options.stop_at_end || options.linearizable || !range.HasNothingFrom(options.start)) {
+      CAIRN_ASSIGN_OR_RETURN(has_reached_end, reader.Read(partitions[i], options, range));
+    }
+    if (has_reached_end && range.high_watermark < end) {
+      shortened.Update(transactions.StillOpen(options.partition, range));
+    }
   }
-  return absl::OkStatus();
+  return shortened;
 }
 
 absl::Status Consume(const ConsumeFlags& flags) {
@@ -245,7 +266,8 @@ absl::Status Consume(const ConsumeFlags& flags) {
                          FindPartitionStarts(client, options, start, partitions, ranges));
   PartitionsReader reader(flags, std::move(wanted), client, until, partitions);
   if (!flags.follow || flags.partition >= 0) {
-    return ReadInTurn(reader, std::move(options), partitions, std::move(starts), ranges);
+    return ReadInTurn(reader, client, std::move(options), start, partitions, std::move(starts),
+                      ranges);
   }
 
   options.prefetch_bytes = kFollowPrefetchBytes;
@@ -267,7 +289,7 @@ void AddQueueFlags(CLI::App& command, ConsumeFlags& flags) {
           ->type_name("GROUP")
           ->check(not_empty);
   for (const char* other : {"--group", "--partition", "--from", "--until", "--key", "--find",
-                            "--field", "--linearizable", "--isolation"}) {
+                            "--field", "--allow-undecoded", "--linearizable", "--isolation"}) {
     queue->excludes(other);
   }
   command
@@ -295,33 +317,19 @@ absl::Status ConsumeAsChosen(const ConsumeFlags& flags) {
   return flags.group.empty() ? Consume(flags) : ConsumeInGroup(flags);
 }
 
-// Whether the cluster's registry changes what the command prints or selects.
+// Whether the cluster's registry changes what the command prints.
 bool DecodesWithCluster(const ConsumeFlags& flags) {
   return flags.decode || (flags.exec.empty() && PrintsToTerminal());
 }
 
 // Whether a record that is left undecoded would be a wrong result, and not only a poorer view.
 bool NeedsSchemas(const ConsumeFlags& flags) {
-  if (flags.decode) return true;
-  const bool acts_on_records = flags.has_filter() || !flags.queue.empty();
-  return acts_on_records && (!flags.registry.url.empty() || DecodesWithCluster(flags));
+  if (flags.decode || flags.requires_decoded_output()) return true;
+  return !flags.queue.empty() && (!flags.registry.url.empty() || DecodesWithCluster(flags));
 }
 
-absl::Status FetchSchemas(const ConsumeFlags& flags, const decoding::RecordDecoder& decoder,
-                          const ConsumedRecord& record) {
-  const bool prints_decoded = flags.format != "raw";
-  const bool prints_keys = flags.format == "json" || !flags.key_separator.empty();
-  if (flags.has_filter() || (prints_decoded && prints_keys))
-    CAIRN_RETURN_IF_ERROR(decoder.FetchKeySchema(record));
-  return flags.has_filter() || prints_decoded ? decoder.FetchValueSchema(record) : absl::OkStatus();
-}
-
-}  // namespace
-
-absl::Status AwaitSchemas(const ConsumeFlags& flags, const decoding::RecordDecoder& decoder,
-                          const ConsumedRecord& record) {
-  if (!decoder.may_decode() || !NeedsSchemas(flags)) return absl::OkStatus();
-  absl::Status fetched = FetchSchemas(flags, decoder, record);
+absl::Status AwaitRegistry(const ConsumeFlags& flags, absl::FunctionRef<absl::Status()> fetch) {
+  absl::Status fetched = fetch();
   if (!absl::IsUnavailable(fetched)) return fetched;
 
   // A worker gives its job back instead, which another one may be able to decode.
@@ -333,9 +341,46 @@ absl::Status AwaitSchemas(const ConsumeFlags& flags, const decoding::RecordDecod
   while (absl::IsUnavailable(fetched) &&
          (waits_forever || watch.seconds() < flags.client.timeout_s)) {
     if (WaitInterrupted(kRegistryPauseMs)) return absl::CancelledError("interrupted");
-    fetched = FetchSchemas(flags, decoder, record);
+    fetched = fetch();
   }
   return fetched;
+}
+
+}  // namespace
+
+absl::Status AwaitSchemas(const ConsumeFlags& flags, const decoding::RecordDecoder& decoder,
+                          const ConsumedRecord& record) {
+  if (!decoder.may_decode() || !NeedsSchemas(flags) || flags.format == "raw")
+    return absl::OkStatus();
+  const bool prints_keys = flags.format == "json" || !flags.key_separator.empty();
+  return AwaitRegistry(flags, [&]() -> absl::Status {
+    if (prints_keys) CAIRN_RETURN_IF_ERROR(decoder.FetchKeySchema(record));
+    return decoder.FetchValueSchema(record);
+  });
+}
+
+absl::Status AwaitSearchSchemas(const ConsumeFlags& flags, const decoding::RecordDecoder& decoder,
+                                const ConsumedRecord& record) {
+  const bool searches_values = !flags.find.empty() || !flags.field.empty();
+  return AwaitRegistry(flags, [&]() -> absl::Status {
+    CAIRN_RETURN_IF_ERROR(decoder.FetchKeySchema(record));
+    return searches_values ? decoder.FetchValueSchema(record) : absl::OkStatus();
+  });
+}
+
+decoding::SchemaSources SearchSchemasOf(decoding::SchemaSources output,
+                                        std::shared_ptr<Client> client) {
+  decoding::SchemaSources search = std::move(output);
+  if (search.registry == nullptr) {
+    search.registry =
+        OpenClusterSchemas(std::move(client), decoding::SchemaRegistry::Role::kDefault);
+  }
+  search.hides_failures = false;
+  // A failure is the search's error, or is allowed.
+  search.on_note = [print = std::move(search.on_note)](const decoding::DecodedRecord& record) {
+    if (!record.json.empty()) print(record);
+  };
+  return search;
 }
 
 decoding::SchemaSources SchemasOf(const ConsumeFlags& flags, std::shared_ptr<Client> client) {
@@ -347,7 +392,9 @@ decoding::SchemaSources SchemasOf(const ConsumeFlags& flags, std::shared_ptr<Cli
       .folder = flags.record_schemas,
       .registry = decoding::SchemaRegistry::Open(flags.registry,
                                                  decoding::SchemaRegistry::Misses::kUnlimited),
-      .on_note = [printed = std::make_shared<Printed>()](const decoding::DecodedRecord& record) {
+      .on_note = [printed = std::make_shared<Printed>(),
+                  fails = flags.requires_decoded_output()](const decoding::DecodedRecord& record) {
+        if (fails && record.json.empty()) return;  // the command's error says it
         const base::MutexLock lock(printed->mutex);
         if (printed->notes.size() >= kMaxDecodingNotes ||
             !printed->notes.insert(record.note).second)
@@ -361,8 +408,7 @@ decoding::SchemaSources SchemasOf(const ConsumeFlags& flags, std::shared_ptr<Cli
   // A script gets the same records and bytes with and without schemas, unless it asks. Only JSON
   // output gains fields.
   const bool is_wanted = DecodesWithCluster(flags);
-  const bool only_adds =
-      flags.format == "json" && flags.record_schemas.empty() && !flags.has_filter();
+  const bool only_adds = flags.format == "json" && flags.record_schemas.empty();
   if (sources.registry != nullptr || (!is_wanted && !only_adds)) return sources;
   using Role = decoding::SchemaRegistry::Role;
   sources.registry =
@@ -421,8 +467,11 @@ void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
                    "or items[0].name. With --find, the entire field must match the text")
       ->type_name("FIELD");
   command->add_flag("--decode", flags->decode,
-                    "Decode records with the cluster's schema registry, for output and filters. "
-                    "This is the default on a terminal");
+                    "Print records decoded with the cluster's schema registry. This is the default "
+                    "on a terminal. --key, --find and --field always match the decoded record");
+  command->add_flag("--allow-undecoded", flags->allow_undecoded,
+                    "Search and print the stored bytes of a record that cannot be decoded, instead "
+                    "of failing");
   command
       ->add_option("--record-schemas", flags->record_schemas,
                    "Decode binary records to JSON, for output and for --field, using the schemas "
@@ -467,9 +516,10 @@ void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
                     "Check with the leader first, so that the output includes every record "
                     "acknowledged before the command started");
   command
-      ->add_option("--isolation", flags->isolation,
-                   "committed: stop at open transactions and skip aborted ones; uncommitted: print "
-                   "all records")
+      ->add_option(
+          "--isolation", flags->isolation,
+          "committed: wait for open transactions and skip aborted ones; uncommitted: print "
+          "all records")
       ->type_name("LEVEL")
       ->check(CLI::IsMember({"committed", "uncommitted"}))
       ->capture_default_str();

@@ -29,6 +29,7 @@
 #include "base/strings.h"
 #include "cairn/admin.h"
 #include "cairn/producer.h"
+#include "client/partitioner.h"
 #include "log/compression.h"
 
 namespace cairn::apps {
@@ -39,6 +40,7 @@ struct ProduceFlags {
   std::string topic;
   int32_t partition = -1;
   bool keep_partitions = false;
+  bool ignore_partitions = false;
   std::string file;
   std::optional<std::string> key;
   std::vector<std::string> headers;  // NAME=VALUE
@@ -193,6 +195,12 @@ class InputLoad {
       options.partitioner = [this](const Record&, int32_t) {
         return source_.partition().value_or(0);
       };
+    } else if (ReadsNamedPartitions()) {
+      // Records without a key keep their order only if they stay together.
+      options.partitioner = [this](const Record& record, int32_t count) {
+        const std::optional<int32_t> named = source_.partition();
+        return named && !record.key ? *named % count : kDefaultPartition;
+      };
     }
     CAIRN_ASSIGN_OR_RETURN(producer_, Producer::Create(client, std::move(options)));
 
@@ -234,6 +242,7 @@ class InputLoad {
                              base::reason::kRecordWithoutKey);
     }
     if (flags_.keep_partitions) CAIRN_RETURN_IF_ERROR(CheckNamedPartition());
+    if (ReadsNamedPartitions()) CAIRN_RETURN_IF_ERROR(CheckKeyIsInNamedPartition(record));
 
     absl::Status taken = producer_->Produce(
         record, ledger_.Add(source_.position(), source_.text(), source_.partition()));
@@ -244,6 +253,26 @@ class InputLoad {
     taken_lines_ = source_.position();
     bytes_ += (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
     return absl::OkStatus();
+  }
+
+  // Whether lines may name partitions, and no flag says what that means.
+  bool ReadsNamedPartitions() const {
+    return flags_.source.jsonl && flags_.partition < 0 && !flags_.keep_partitions &&
+           !flags_.ignore_partitions;
+  }
+
+  // Either choice may give the key two partitions, depending on the topic's other producers.
+  absl::Status CheckKeyIsInNamedPartition(const Record& record) const {
+    const int32_t count = producer_->partition_count();
+    const std::optional<int32_t> named = source_.partition();
+    if (!named || !record.key || count == 1) return absl::OkStatus();
+
+    const int32_t by_key = client::PartitionForKey(*record.key, count);
+    if (by_key == *named) return absl::OkStatus();
+    return absl::FailedPreconditionError(base::StrCat(
+        "it names partition ", *named, ", but its key belongs to partition ", by_key,
+        "; add --keep-partitions to use the field \"partition\", or --ignore-partitions to let the "
+        "keys choose"));
   }
 
   // `cairn consume` omits the partition for a topic that has only one.
@@ -265,15 +294,6 @@ class InputLoad {
     if (const std::string conversion = source_.Conversion(); !conversion.empty()) {
       std::cerr << "the input was read as text, " << conversion << '\n';
     }
-    if (source_.first_kept_return() > 0) {
-      std::cerr << "warning: line " << source_.first_kept_return()
-                << " ends with a carriage return, which was stored as part of the record\n";
-    }
-    if (const uint64_t moved = ledger_.moved_records(); moved > 0) {
-      std::cerr << "warning: the field \"partition\" was ignored, and " << WithCommas(moved)
-                << (moved == 1 ? " record is" : " records are")
-                << " in another partition now; --keep-partitions uses it\n";
-    }
   }
 
   // A batch that the node has rejected precedes the line at which reading has stopped.
@@ -284,7 +304,8 @@ class InputLoad {
          .unstored = ledger_.Unstored(),
          .stored_records = tally_.acknowledged,
          .taken_lines = taken_lines_,
-         .has_blocks = flags_.source.raw_bytes > 0},
+         .has_blocks = flags_.source.raw_bytes > 0,
+         .keeps_returns = flags_.source.line_endings == LineEndings::kLf},
         directory != nullptr && *directory != '\0' ? directory : "/tmp");
   }
 
@@ -381,6 +402,12 @@ void AddProduceCommand(CLI::App& app, Chosen& chosen) {
                  "Write each record to the partition that its field partition names")
       ->needs(jsonl)
       ->excludes("--partition");
+  command
+      ->add_flag("--ignore-partitions", flags->ignore_partitions,
+                 "Ignore the field partition, and partition by key. By default, a line is rejected "
+                 "if its key belongs to another partition than it names")
+      ->needs(jsonl)
+      ->excludes("--keep-partitions");
   CLI::Option* json_value =
       command->add_flag("--json-value", flags->source.json_value,
                         "Validate each line as JSON and store it as the value");
@@ -406,6 +433,17 @@ void AddProduceCommand(CLI::App& app, Chosen& chosen) {
         return !text.contains('=') ? "'" + text + "' is not NAME=VALUE" : std::string();
       })
       ->excludes(jsonl);
+  command
+      ->add_option_function<std::string>(
+          "--line-endings",
+          [flags](const std::string& name) {
+            flags->source.line_endings = name == "lf" ? LineEndings::kLf : LineEndings::kCrLf;
+          },
+          "lf: a carriage return at the end of a line is part of the record; crlf: it is removed. "
+          "By default, the first line decides")
+      ->type_name("STYLE")
+      ->check(CLI::IsMember({"lf", "crlf"}))
+      ->excludes(raw, jsonl, json_value);
   raw->excludes(separator)->excludes(jsonl)->excludes(json_value);
   jsonl->excludes(separator)->excludes(json_value);
   json_value->excludes(separator);

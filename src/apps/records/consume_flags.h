@@ -35,6 +35,7 @@ struct ConsumeFlags {
   std::string format = "value";
   std::string key_separator;
   bool decode = false;
+  bool allow_undecoded = false;
   std::string record_schemas;
   decoding::RegistryOptions registry;
   std::string traceparent;
@@ -42,14 +43,28 @@ struct ConsumeFlags {
   // Such output may be encoded again.
   bool annotates_json() const { return decode && exec.empty(); }
   bool has_filter() const { return key || !find.empty() || !field.empty(); }
+  // The user has asked for decoded lines, among which stored bytes would be a wrong result. A line
+  // of --format json has both, or says why not.
+  bool requires_decoded_output() const {
+    const bool asks = decode || !record_schemas.empty() || !registry.url.empty();
+    return asks && format == "value" && queue.empty() && !allow_undecoded;
+  }
   Isolation chosen_isolation() const {
     return isolation == "uncommitted" ? Isolation::kUncommitted : Isolation::kCommitted;
   }
 };
 
-// The schemas that the flags name, or those of the cluster. Their decoders print each distinct note
-// to stderr once.
+// The schemas for output: those that the flags name, or those of the cluster. Their decoders print
+// each distinct note to stderr once.
 decoding::SchemaSources SchemasOf(const ConsumeFlags& flags, std::shared_ptr<Client> client);
+
+// The schemas for filters. They are those of `output`, and the cluster's if that has no registry.
+decoding::SchemaSources SearchSchemasOf(decoding::SchemaSources output,
+                                        std::shared_ptr<Client> client);
+
+// As AwaitSchemas, for the parts of a record that the filters look at.
+absl::Status AwaitSearchSchemas(const ConsumeFlags& flags, const decoding::RecordDecoder& decoder,
+                                const ConsumedRecord& record);
 
 // Fetches the schemas of a record, unless the command may print it undecoded. During an outage of
 // the registry it waits up to --timeout; a reader with --follow waits forever. Errors: those of

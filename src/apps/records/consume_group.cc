@@ -9,8 +9,8 @@
 #include "apps/interrupt.h"
 #include "apps/records/consume_flags.h"
 #include "apps/records/output_writer.h"
-#include "apps/records/record_printer.h"
 #include "apps/records/start_position.h"
+#include "apps/records/topic_output.h"
 #include "apps/records/wanted_records.h"
 #include "base/status_macros.h"
 #include "cairn/group_consumer.h"
@@ -55,11 +55,10 @@ absl::Status ConsumeInGroup(const ConsumeFlags& flags) {
                                      .client_id = "cairn consume",
                                      .reconnect_timeout_ms = ReconnectMs(flags.follow),
                                      .isolation = flags.chosen_isolation()}));
-  const RecordPrinter printer(flags.format, flags.key_separator, flags.annotates_json());
-  std::map<std::string, decoding::RecordDecoder, std::less<>> decoders;  // by topic
+  std::map<std::string, TopicOutput, std::less<>> topics;
   const decoding::SchemaSources schemas = SchemasOf(flags, client);
   for (const std::string& topic : flags.topics) {
-    decoders.try_emplace(topic, schemas, topic);
+    topics.try_emplace(topic, flags, wanted, schemas, client, topic);
   }
   SharedOutput output(STDOUT_FILENO);
   OutputBuffer out(output);
@@ -72,17 +71,15 @@ absl::Status ConsumeInGroup(const ConsumeFlags& flags) {
       return consumer->status();
     }
     if (result == GroupConsumer::Result::kRecord) {
-      const decoding::RecordDecoder& decoder = decoders.find(record.topic)->second;
+      const absl::StatusOr<bool> is_printed =
+          topics.find(record.topic)
+              ->second.Append(record, record.partition, record.partition, out.text());
       // This record is not done, so it is not committed.
-      if (absl::Status fetched = AwaitSchemas(flags, decoder, record); !fetched.ok()) {
+      if (!is_printed.ok()) {
         CAIRN_RETURN_IF_ERROR(out.Flush());
-        return fetched;
+        return is_printed.status();
       }
-      if (wanted.Has(record, decoder)) {
-        printer.Append(record, flags.topics.size() > 1 ? record.topic : "", record.partition,
-                       decoder, out.text());
-        ++printed;
-      }
+      if (*is_printed) ++printed;
     }
     // Write the records out before they can be committed.
     if (out.full() || !consumer->ready()) CAIRN_RETURN_IF_ERROR(out.Flush());

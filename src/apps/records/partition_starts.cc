@@ -34,17 +34,6 @@ absl::Status ReadWindow(const std::shared_ptr<Client>& client, ConsumerOptions o
   return reader.status();
 }
 
-absl::StatusOr<StartAt> StartOfLast(const std::shared_ptr<Client>& client,
-                                    const ConsumerOptions& options, const client::LogRange& range,
-                                    uint64_t count) {
-  base::LastRecordsSearch search(count, range.log_start, range.high_watermark);
-  while (!search.result()) {
-    CAIRN_RETURN_IF_ERROR(ReadWindow(client, options, range, search));
-    search.EndWindow();
-  }
-  return StartAt::Offset(*search.result());
-}
-
 // A partition without a valid range fails later, with its precise error.
 absl::Status CheckHasOffset(int32_t partition, const client::LogRange& range, uint64_t offset) {
   if (!range.is_valid || (offset >= range.log_start && offset <= range.end))
@@ -65,6 +54,17 @@ absl::Status CheckHasOffset(int32_t partition, const client::LogRange& range, ui
 }
 
 }  // namespace
+
+absl::StatusOr<StartAt> StartOfLast(const std::shared_ptr<Client>& client,
+                                    const ConsumerOptions& options, const client::LogRange& range,
+                                    uint64_t count) {
+  base::LastRecordsSearch search(count, range.log_start, range.high_watermark);
+  while (!search.result()) {
+    CAIRN_RETURN_IF_ERROR(ReadWindow(client, options, range, search));
+    search.EndWindow();
+  }
+  return StartAt::Offset(*search.result());
+}
 
 absl::StatusOr<std::vector<client::PartitionStart>> FindPartitionStarts(
     const std::shared_ptr<Client>& client, const ConsumerOptions& options,

@@ -14,6 +14,12 @@
 
 namespace cairn::apps {
 
+// The start of the last `count` records of the partition in `options`, which it reads to count
+// them. Blocking. Errors: CANCELLED after an interrupt; those of reading.
+absl::StatusOr<StartAt> StartOfLast(const std::shared_ptr<Client>& client,
+                                    const ConsumerOptions& options, const client::LogRange& range,
+                                    uint64_t count);
+
 // Returns a start for each of `partitions`, of the topic in `options`. For -N, it reads the last
 // records to count them. Blocking. Errors: OUT_OF_RANGE for an offset that one of several
 // partitions lacks; CANCELLED after an interrupt; those of TopicRanges and of reading.

@@ -22,10 +22,15 @@ absl::StatusOr<bool> ProduceSource::NextPart(std::string_view& text) {
     text.remove_prefix(kUtf8Mark.size());
     ends_lines_as_windows_ = ends_lines_as_windows_ || text.ends_with('\r');
   }
-  // To JSON it is white space in any case.
-  if ((ends_lines_as_windows_ || options_.is_json()) && text.ends_with('\r')) text.remove_suffix(1);
-  if (first_kept_return_ == 0 && text.ends_with('\r')) first_kept_return_ = position_;
+  if (StripsReturn() && text.ends_with('\r')) text.remove_suffix(1);
   return true;
+}
+
+bool ProduceSource::StripsReturn() const {
+  // To JSON it is white space in any case.
+  if (options_.is_json()) return true;
+  if (options_.line_endings == LineEndings::kAuto) return ends_lines_as_windows_;
+  return options_.line_endings == LineEndings::kCrLf;
 }
 
 absl::Status ProduceSource::LookAtFirstLine(std::string_view text) {
@@ -48,7 +53,7 @@ absl::Status ProduceSource::LookAtFirstLine(std::string_view text) {
 
 std::string ProduceSource::Conversion() const {
   const bool decoded = reader_.encoding() != base::TextEncoding::kUtf8;
-  const bool ends = ends_lines_as_windows_ && !options_.is_json();
+  const bool ends = ends_lines_as_windows_ && StripsReturn() && !options_.is_json();
   return base::StrCat(decoded ? base::NameOf(reader_.encoding()) : "", decoded && ends ? ", " : "",
                       ends ? "with Windows line endings" : "");
 }
@@ -84,6 +89,13 @@ absl::StatusOr<bool> ProduceSource::Next(Record& record) {
   if (options_.raw_bytes > 0) {
     record.value = text;
     return true;
+  }
+  if (options_.line_endings == LineEndings::kAuto && !StripsReturn() && text.ends_with('\r')) {
+    return absl::DataLossError(
+        base::StrCat("line ", position_,
+                     " of the input ends with a carriage return, but the input does not begin with "
+                     "a Windows line ending; add --line-endings crlf to remove it, or "
+                     "--line-endings lf to store it as part of the record"));
   }
   if (const absl::Status read = ReadLine(text, record); !read.ok()) {
     return absl::DataLossError(base::StrCat("line ", position_, " of the input",

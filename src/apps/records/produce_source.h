@@ -15,6 +15,13 @@
 
 namespace cairn::apps {
 
+// Whether a carriage return at the end of a line belongs to the line ending, or to the record.
+enum class LineEndings : uint8_t {
+  kAuto,  // to the line ending if the first line has one; otherwise it is an error
+  kLf,    // to the record
+  kCrLf,  // to the line ending
+};
+
 struct SourceOptions {
   size_t raw_bytes = 0;     // blocks of this size instead of lines; 0: lines
   bool jsonl = false;       // lines are records as JSON
@@ -22,6 +29,7 @@ struct SourceOptions {
   std::string key_field;    // with json_value
   std::string key_separator;
   EncodedParts encoded = {};
+  LineEndings line_endings = LineEndings::kAuto;  // unless the lines are JSON
 
   bool is_json() const { return jsonl || json_value; }
 };
@@ -57,13 +65,12 @@ class ProduceSource {
   // How the text differs from what is stored, for people who wonder: "UTF-16, with lines as Windows
   // ends them". "" when it does not, or only in white space around JSON.
   std::string Conversion() const;
-  // The first line whose record ends with a carriage return, or 0.
-  uint64_t first_kept_return() const { return first_kept_return_; }
 
  private:
   absl::StatusOr<bool> NextPart(std::string_view& text);
   // Errors: DATA_LOSS for text that is not in lines as it is read.
   absl::Status LookAtFirstLine(std::string_view text);
+  bool StripsReturn() const;
   bool IsBlank(std::string_view text) const;
   absl::Status ReadLine(std::string_view text, Record& record);
 
@@ -73,7 +80,6 @@ class ProduceSource {
   std::string_view text_;
   uint64_t position_ = 0;
   uint64_t bytes_ = 0;
-  uint64_t first_kept_return_ = 0;
   // The first line ended so: the carriage return before a newline is no part of any record.
   bool ends_lines_as_windows_ = false;
 };

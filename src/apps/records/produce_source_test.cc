@@ -144,13 +144,22 @@ TEST_F(ProduceSourceTest, NamesTheEncodingOfLinesWithoutAMark) {
 }
 
 TEST_F(ProduceSourceTest, BinaryLinesStayAsTheyAre) {
-  const std::string line("\1\0\2\0", 4);
+  const std::string line("\1\0\2\0\r", 5);
+  options_.line_endings = LineEndings::kLf;
   ProduceSource source = Open(line + "\nb\r\n");
   Record record;
   ASSERT_TRUE(source.Next(record).value());
   EXPECT_EQ(record.value, line);
   ASSERT_TRUE(source.Next(record).value());
-  EXPECT_EQ(record.value, "b\r");  // the first line had none
+  EXPECT_EQ(record.value, "b\r");
+}
+
+TEST_F(ProduceSourceTest, MixedLineEndingsAreRejected) {
+  ProduceSource source = Open("a\nb\r\n");
+  Record record;
+  ASSERT_TRUE(source.Next(record).value());
+  EXPECT_THAT(std::string(source.Next(record).status().message()),
+              testing::AllOf(HasSubstr("line 2"), HasSubstr("--line-endings")));
 }
 
 TEST_F(ProduceSourceTest, LinesOfOldMacsAreNamed) {
@@ -191,8 +200,10 @@ TEST(EncodingHintTest, KnowsTheUsualOnes) {
 
 TEST_F(ProduceSourceTest, AByteOrderMarkBeginsTheNextOfJoinedFiles) {
   ProduceSource source = Open("a\nb\r\n\xef\xbb\xbfx\r\n");
-  ASSERT_TRUE(source.Skip(3).ok());
-  EXPECT_EQ(source.first_kept_return(), 2u);
+  ASSERT_TRUE(source.Skip(2).ok());
+  Record record;
+  ASSERT_TRUE(source.Next(record).value());
+  EXPECT_EQ(record.value, "x");
   EXPECT_NE(source.Conversion(), "");
 }
 

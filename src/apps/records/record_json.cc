@@ -218,8 +218,12 @@ absl::Status JsonRecord::Parse(std::string_view line, EncodedParts encoded) {
     CAIRN_RETURN_IF_ERROR(decoding::CheckSchemaJson(line));  // its depth
   decoded_ = {};
   partition_.reset();
+  // As in the API, -1 names none.
   if (const auto named = object.find("partition");
-      named != object.end() && named->is_number_unsigned() && *named <= INT32_MAX) {
+      named != object.end() && !named->is_null() && *named != -1) {
+    if (!named->is_number_unsigned() || *named > INT32_MAX) {
+      return WrongField("partition", "a partition number");
+    }
     partition_ = named->get<int32_t>();
   }
   CAIRN_RETURN_IF_ERROR(TakePart(object, line, "key", encoded.key, key_, decoded_.key));

@@ -24,6 +24,18 @@ void AppendDecoded(std::string_view what, const decoding::DecodedRecord& decoded
   if (decoded.is_incomplete) out += base::StrCat(",\"", what, "_incomplete\":true");
 }
 
+// `key` is null if it is not printed.
+std::string WhyUndecoded(const ConsumedRecord& record, const decoding::DecodedRecord* key,
+                         const decoding::DecodedRecord& value) {
+  using decoding::RecordDecoder;
+  if (const std::string why = RecordDecoder::ValueFailure(record, value); !why.empty()) {
+    return "its value cannot be decoded: " + why;
+  }
+  if (key == nullptr || RecordDecoder::MayHaveBinaryKey(record)) return "";
+  const std::string why = RecordDecoder::KeyFailure(record, *key);
+  return why.empty() ? "" : "its key cannot be decoded: " + why;
+}
+
 }  // namespace
 
 RecordPrinter::RecordPrinter(std::string_view format, std::string key_separator, bool annotates)
@@ -34,7 +46,8 @@ RecordPrinter::RecordPrinter(std::string_view format, std::string key_separator,
       annotates_(annotates) {}
 
 void RecordPrinter::Append(const ConsumedRecord& record, std::string_view topic, int32_t partition,
-                           const decoding::RecordDecoder& decoder, std::string& out) const {
+                           const decoding::RecordDecoder& decoder, std::string& out,
+                           std::string* failure) const {
   // The usual case in a pipe, where the empty decodings would cost more than the copy.
   if (format_ == Format::kValue && key_separator_.empty() && !decoder.may_decode()) {
     if (record.value) out.append(*record.value);
@@ -60,6 +73,8 @@ void RecordPrinter::Append(const ConsumedRecord& record, std::string_view topic,
     if (!topic.empty()) out.insert(begin + 1, base::StrCat(R"("topic":")", topic, R"(",)"));
     return;
   }
+  if (failure != nullptr)
+    *failure = WhyUndecoded(record, key_separator_.empty() ? nullptr : &key, value);
   if (annotates_) {
     key.json = AnnotatedJson(key);
     value.json = AnnotatedJson(value);

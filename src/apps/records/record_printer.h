@@ -18,9 +18,10 @@ class RecordPrinter {
 
   // JSON names the record's origin: `partition` unless it is negative, `topic` unless it is empty.
   // Data that `decoder` can read is printed as JSON, except with "raw"; "json" prints it beside the
-  // bytes.
+  // bytes. If a key or value is printed as bytes instead of its JSON, `failure` gets the reason.
   void Append(const ConsumedRecord& record, std::string_view topic, int32_t partition,
-              const decoding::RecordDecoder& decoder, std::string& out) const;
+              const decoding::RecordDecoder& decoder, std::string& out,
+              std::string* failure = nullptr) const;
 
  private:
   enum class Format { kValue, kJson, kRaw };

@@ -27,8 +27,12 @@ bool IsLineRejected(const LoadFailure& failure) {
 
 absl::Status WriteUnstored(const FailedLoad& load, int fd) {
   // A reader drops one carriage return from each line if the first line ends with one.
-  const bool ends_with_return = load.unstored.lines.front().text.ends_with('\r');
-  const std::string_view line_end = ends_with_return ? "\r\n" : "\n";
+  const auto ends_with_return = [](const UnstoredLines::Line& line) {
+    return line.text.ends_with('\r');
+  };
+  const bool needs_returns =
+      !load.keeps_returns && std::ranges::any_of(load.unstored.lines, ends_with_return);
+  const std::string_view line_end = needs_returns ? "\r\n" : "\n";
   SharedOutput file(fd);
   OutputBuffer out(file);
   for (const UnstoredLines::Line& line : load.unstored.lines) {

@@ -14,8 +14,9 @@ struct FailedLoad {
   LoadFailure failure;  // Its line is 0 if the message already names the line, or concerns none.
   UnstoredLines unstored;
   uint64_t stored_records = 0;
-  uint64_t taken_lines = 0;  // up to the last one that the producer took, including --skip
-  bool has_blocks = false;   // --raw
+  uint64_t taken_lines = 0;    // up to the last one that the producer took, including --skip
+  bool has_blocks = false;     // --raw
+  bool keeps_returns = false;  // --line-endings lf
 };
 
 // `status` with `before` and `after` around its message, and with its details.

@@ -13,8 +13,8 @@ absl::StatusOr<WantedRecords> WantedRecords::Make(std::string_view text, std::st
   return WantedRecords(std::move(filter));
 }
 
-bool WantedRecords::Has(const ConsumedRecord& record,
-                        const decoding::RecordDecoder& decoder) const {
+absl::StatusOr<bool> WantedRecords::Has(const ConsumedRecord& record,
+                                        const decoding::RecordDecoder& decoder) const {
   if (filter_.takes_all()) return true;
   log::RecordView view{.key = record.key, .value = record.value};
   for (const Header& header : record.headers) view.headers.push_back({header.name, header.value});

@@ -19,8 +19,9 @@ class WantedRecords {
   static absl::StatusOr<WantedRecords> Make(std::string_view text, std::string_view field,
                                             const std::optional<std::string>& key);
 
-  // Matches the record's bytes, or their decoded form.
-  bool Has(const ConsumedRecord& record, const decoding::RecordDecoder& decoder) const;
+  // Matches the record's bytes, or their decoded form. Errors: as console::MatchesDecoded.
+  absl::StatusOr<bool> Has(const ConsumedRecord& record,
+                           const decoding::RecordDecoder& decoder) const;
 
  private:
   explicit WantedRecords(console::RecordFilter filter) : filter_(std::move(filter)) {}

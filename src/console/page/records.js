@@ -21,7 +21,7 @@ const kOffered = 20; // topics
 /**
  * @typedef {Record<string, string>} Place what the address bar holds; see place.js
  * @typedef {{place: Place, at?: string, ends?: string, done: boolean, scanned: number, found: number, left: number,
- * failed: boolean}} Search
+ * failed: boolean, hasSkipped?: boolean}} Search
  */
 
 const form = formById("find-form");
@@ -138,6 +138,7 @@ async function step(state, parameters, signal) {
     scanned: state.scanned + answer.scanned,
     found: state.found + answer.records.length,
     failed: state.failed || answer.errors.length > 0,
+    hasSkipped: state.hasSkipped || answer.note !== undefined,
   });
   const [error, ...others] = answer.errors;
   if (error !== undefined) {
@@ -147,17 +148,13 @@ async function step(state, parameters, signal) {
       details: error,
     });
   }
-  if (answer.note !== undefined) {
-    byId("records-warning").hidden = false;
-    setText(byId("records-warning"), `Some records could not be decoded, so matches may be missing: ${answer.note}`);
-  }
   return answer.records.map((record) => ({ ...record, topic: place.topic }));
 }
 
 /** @param {Search} state */
 function summaryOf({ place, done, found, scanned, left, failed }) {
   const order = isNewestFirst(place) ? "newest first" : "oldest first";
-  const incomplete = failed ? " Some partitions could not be read." : "";
+  const incomplete = failed ? " The result is incomplete." : "";
   if (!hasCondition(place))
     return (
       `${found === 0 && done ? "No records" : `${plural(found, "record")} of ${place.topic}, ${order}`}.` + incomplete
@@ -221,7 +218,7 @@ function startSearch() {
   clearRecords({ needle: place.text ?? "", onError: showError });
   showError();
   setText(byId("records-range"), "");
-  byId("records-warning").hidden = byId("produce").hidden = true;
+  byId("produce").hidden = true;
   byId("records-tools").hidden = false;
   // If the question fails, the node still rejects a record for a mirror topic.
   const readOnly = call("cairn.v1.Mirrors/ListMirrors", { topic: place.topic }).then(
@@ -304,7 +301,8 @@ async function follow() {
       const records = await step(state, first ? { limit: kPage } : { order: "oldest", limit: kMostPerRequest }, signal);
       for (const [partition, offset] of [...positionsOf(state.ends), ...(first ? [] : positionsOf(state.at))])
         next.set(partition, offset);
-      if (!state.failed) showError();
+      // A partition is read again in the next round, but a record that could not be searched is not.
+      if (!state.failed && !state.hasSkipped) showError();
       prependRecords(first ? records : records.reverse());
       setText(
         byId("records-range"),
