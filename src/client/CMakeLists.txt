@@ -29,6 +29,7 @@ set_target_properties(cairn_client_shared PROPERTIES
   OUTPUT_NAME cairn_client
   LINKER_LANGUAGE CXX
   EXPORT_NAME client
+  BUILD_WITH_INSTALL_RPATH ON # as for the binary, in src/apps
   VERSION ${PROJECT_VERSION}
   SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
 target_include_directories(cairn_client_shared

@@ -332,7 +332,7 @@ absl::Status JsonRecord::ParseAsValue(std::string_view line, const std::string& 
   if (json.is_discarded()) {
     return absl::InvalidArgumentError(base::StrCat("this is not JSON", LayoutHint(line)));
   }
-  key_.reset();
+  record_ = {.value = line};
   if (!key_field.empty()) {
     CAIRN_ASSIGN_OR_RETURN(const nlohmann::json* key, FindKeyField(json, line, key_field));
     if (key->is_string()) {
@@ -347,8 +347,8 @@ absl::Status JsonRecord::ParseAsValue(std::string_view line, const std::string& 
     } else {
       key_ = key->dump();
     }
+    record_.key = *key_;
   }
-  record_ = {.key = key_, .value = line};
   return absl::OkStatus();
 }
 
