@@ -21,19 +21,15 @@ absl::Status NeedsOnePartition(std::string_view why) {
 }
 
 // Returns nullopt if no record has a key.
-absl::StatusOr<std::optional<int32_t>> PartitionOfKeys(const logapi::v1::ProduceRequest& request,
-                                                       int32_t partition_count) {
-  std::optional<int32_t> chosen;
-  if (request.record().has_key()) {
-    chosen = client::PartitionForKey(request.record().key(), partition_count);
-  }
-  for (const logapi::v1::Record& record : request.records()) {
+absl::StatusOr<std::optional<int32_t>> PartitionOfKeys(const auto& records, int32_t partition_count,
+                                                       std::optional<int32_t> chosen = {}) {
+  for (const auto& record : records) {
     if (!record.has_key()) continue;
     const int32_t partition = client::PartitionForKey(record.key(), partition_count);
     if (chosen && *chosen != partition) {
-      return NeedsOnePartition(
-          base::StrCat("the keys belong to the partitions ", *chosen, " and ", partition,
-                       ", but a request writes to one partition; send one request for each key"));
+      return NeedsOnePartition(base::StrCat(
+          "the keys belong to the partitions ", *chosen, " and ", partition,
+          ", but records that are sent together go to one partition; send each key separately"));
     }
     chosen = partition;
   }
@@ -99,14 +95,39 @@ absl::StatusOr<PartitionId> PartitionOf(const ServiceContext& context,
     return PartitionId(0);
   }
 
+  std::optional<int32_t> of_single;
+  if (request.record().has_key()) {
+    of_single = client::PartitionForKey(request.record().key(), topic.partition_count);
+  }
   CAIRN_ASSIGN_OR_RETURN(const std::optional<int32_t> by_key,
-                         PartitionOfKeys(request, topic.partition_count));
+                         PartitionOfKeys(request.records(), topic.partition_count, of_single));
   if (by_key) return PartitionId(*by_key);
 
   // All topics share the counter. Without the hash, two topics that are written in turn could each
   // use only half of their partitions.
   return PartitionId(
       client::PartitionForKey(base::StrCat(context.streams.NewNumber()), topic.partition_count));
+}
+
+void FollowKeysIfOmitted(v1::WriteRecordsRequest& request) {
+  for (v1::WriteRecordsRequest::Batch& batch : *request.mutable_batches()) {
+    const bool has_key =
+        std::ranges::any_of(batch.records(), &v1::WriteRecordsRequest::Record::has_key);
+    if (has_key && !batch.has_partition()) batch.set_partition(kPartitionByKey);
+  }
+}
+
+absl::StatusOr<PartitionId> PartitionOf(const ServiceContext& context,
+                                        const v1::WriteRecordsRequest::Batch& batch) {
+  if (batch.partition() != kPartitionByKey) return PartitionId(batch.partition());
+
+  CAIRN_RETURN_IF_ERROR(context.node.gate().CheckCaughtUp());
+  CAIRN_ASSIGN_OR_RETURN(const broker::TopicInfo topic,
+                         context.broker.DescribeTopic(batch.topic()));
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<int32_t> by_key,
+                         PartitionOfKeys(batch.records(), topic.partition_count));
+  if (!by_key) return NeedsOnePartition("a batch with partition -1 needs a record with a key");
+  return PartitionId(*by_key);
 }
 
 }  // namespace cairn::rpc

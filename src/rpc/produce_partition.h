@@ -3,6 +3,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/types.h"
+#include "cairn/v1/transactions.pb.h"
 #include "log/v1/log.pb.h"
 #include "rpc/service_context.h"
 
@@ -23,5 +24,11 @@ void FollowKeysIfOmitted(logapi::v1::ProduceRequest& request);
 // partition count may be outdated.
 absl::StatusOr<PartitionId> PartitionOf(const ServiceContext& context,
                                         const logapi::v1::ProduceRequest& request);
+
+// The same two for the batches of a transaction. In a binary request, an omitted partition is 0,
+// because the C++ library of 0.8 sends a 0 like that.
+void FollowKeysIfOmitted(v1::WriteRecordsRequest& request);
+absl::StatusOr<PartitionId> PartitionOf(const ServiceContext& context,
+                                        const v1::WriteRecordsRequest::Batch& batch);
 
 }  // namespace cairn::rpc

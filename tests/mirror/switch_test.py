@@ -34,7 +34,7 @@ class Transaction:
             ]
             cluster.call_until_ok(
                 "cairn.v1.Transactions/WriteRecords",
-                self.who | {"batches": [{"topic": topic, "baseSequence": first, "records": records}]},
+                self.who | {"batches": [{"topic": topic, "partition": 0, "baseSequence": first, "records": records}]},
             )
 
     def end(self, commits):

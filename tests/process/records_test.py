@@ -204,6 +204,17 @@ class PositionTest(WithCluster):
     def transact(self, topic, partition, values, *, commit):
         self.begin(topic, partition, values)(commit=commit)
 
+    def test_a_tombstone_in_a_transaction_follows_its_key(self):
+        topic = self.topic("erased", "-p", "5", "-r", "1")
+        self.cairn.run("produce", topic, "--key", "abc", stdin="address\n")
+        session = {"id": topic} | self.cairn.call_until_ok("cairn.v1.Transactions/InitProducer", {"id": topic})
+        batch = {"topic": topic, "records": [{"key": encoded("abc")}]}
+        self.cairn.call_until_ok("cairn.v1.Transactions/WriteRecords", session | {"batches": [batch]})
+        self.cairn.call_until_ok("cairn.v1.Transactions/EndTransaction", session | {"commit": True})
+
+        records = map(json.loads, self.cairn.run("consume", topic, "--format", "json").splitlines())
+        self.assertEqual([(one["partition"], one["value"]) for one in records], [(2, "address"), (2, None)])
+
     def test_a_read_waits_for_an_open_transaction_or_fails(self):
         topic = self.topic("held", "-p", "2", "-r", "1")
         self.cairn.run("produce", topic, "-p", "0", stdin="first\n")

@@ -615,6 +615,17 @@ class OutageTest(ValuesCase):
         server.is_down = False
         self.assertEqual(worker.communicate(timeout=LIMIT_S)[0], b'{"n":21}\n1\n')
 
+    def test_a_worker_gets_no_job_that_cannot_be_decoded(self):
+        known = register(self.cairn.ports[0], "tasks-value", avro(0))
+        self.topic("tasks", stored(value=value_with(999_999)))
+        self.cairn.run("produce", "tasks", "--jsonl", stdin=line_with(known))
+        self.cairn.run_until_ok(
+            "queue", "create", "tasks", "--topics", "tasks", "--deliveries", "2", "--retry-delay", "0"
+        )
+        done = self.cairn.attempt("consume", "tasks", "--queue", "tasks", "--decode", "-f", "-n", "3", "--exec", "cat")
+        self.assertEqual(done.stdout, '{"n":21}\n')
+        self.cairn.run_until_ok("queue", "redrive", "tasks", "--dry-run", saying="offset 0 .*cannot be decoded")
+
     def test_a_worker_fetches_schemas_from_the_nodes_that_it_has_found(self):
         cluster = Cairn(self.lab, "three", 3)
         cluster.run("topic", "create", "jobs")

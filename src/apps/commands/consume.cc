@@ -289,7 +289,7 @@ void AddQueueFlags(CLI::App& command, ConsumeFlags& flags) {
           ->type_name("GROUP")
           ->check(not_empty);
   for (const char* other : {"--group", "--partition", "--from", "--until", "--key", "--find",
-                            "--field", "--allow-undecoded", "--linearizable", "--isolation"}) {
+                            "--field", "--linearizable", "--isolation"}) {
     queue->excludes(other);
   }
   command

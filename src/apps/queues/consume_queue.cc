@@ -71,6 +71,7 @@ class QueueCommand {
   }
 
  private:
+  enum class Verdict : uint8_t { kRelease, kReject };
   struct Fetched {
     std::vector<Job> jobs = {};
     JobAdmission::Delivery delivery = JobAdmission::Delivery::kFirst;
@@ -165,8 +166,9 @@ class QueueCommand {
     return Tolerate(status);
   }
 
+  // Returns why the job cannot be decoded, and then appends nothing; otherwise an empty string.
   // Errors: those of AwaitSchemas.
-  absl::Status Format(const Job& job, std::string& text) const {
+  absl::StatusOr<std::string> Format(const Job& job, std::string& text) const {
     const OwnedRecord& record = job.record();
     std::vector<Header> headers;
     headers.reserve(record.headers.size());
@@ -176,27 +178,45 @@ class QueueCommand {
     const decoding::RecordDecoder& decoder = decoders_.at(record.topic);
     CAIRN_RETURN_IF_ERROR(AwaitSchemas(flags_, decoder, view));
 
+    const size_t size_before = text.size();
+    std::string failure;
     const base::MutexLock lock(format_mutex_);
     printer_.Append(view, flags_.topics.size() > 1 ? record.topic : "", record.partition, decoder,
-                    text);
-    return absl::OkStatus();
+                    text, flags_.requires_decoded_output() ? &failure : nullptr);
+    if (!failure.empty()) text.resize(size_before);
+    return failure;
   }
 
   // Returns how many of the jobs count toward --count.
   absl::StatusOr<size_t> Process(std::vector<Job>& jobs) {
     std::string text;
+    std::vector<std::string> failures;
     for (const Job& job : jobs) {
-      const absl::Status formatted = Format(job, text);
-      if (formatted.ok()) continue;
+      absl::StatusOr<std::string> failure = Format(job, text);
+      if (failure.ok()) {
+        failures.push_back(*std::move(failure));
+        continue;
+      }
 
       // The jobs are not at fault, so these deliveries do not count.
       for (Job& returned : jobs) CAIRN_RETURN_IF_ERROR(CheckAcknowledged(returned.Return()));
-      CAIRN_RETURN_IF_ERROR(Tolerate(formatted));
+      CAIRN_RETURN_IF_ERROR(Tolerate(failure.status()));
       return 0;
     }
 
-    CAIRN_RETURN_IF_ERROR(flags_.exec.empty() ? Print(jobs, std::move(text))
-                                              : Execute(jobs.front(), text));
+    std::vector<Job> decoded;
+    for (size_t i = 0; i < jobs.size(); ++i) {
+      if (failures[i].empty()) {
+        decoded.push_back(std::move(jobs[i]));
+      } else {
+        // Its schema may be registered before its last delivery.
+        CAIRN_RETURN_IF_ERROR(Fail(jobs[i], failures[i], Verdict::kRelease));
+      }
+    }
+    if (decoded.empty()) return jobs.size();
+
+    CAIRN_RETURN_IF_ERROR(flags_.exec.empty() ? Print(decoded, std::move(text))
+                                              : Execute(decoded.front(), text));
     return jobs.size();
   }
 
@@ -218,6 +238,19 @@ class QueueCommand {
                                                     : ", goes to " + queue.dead_letter_topic);
   }
 
+  static std::string NameOf(const Job& job) {
+    const OwnedRecord& record = job.record();
+    return base::StrCat(record.topic, "/", record.partition, " offset ", record.offset,
+                        ", delivery ", job.delivery_count(), ": ");
+  }
+
+  absl::Status Fail(Job& job, const std::string& reason, Verdict verdict) const {
+    const bool rejects = verdict == Verdict::kReject;
+    job.SetError(reason);
+    Tell(base::StrCat(NameOf(job), OneLine(reason), ", ", FateOf(job, rejects)));
+    return CheckAcknowledged(rejects ? job.Reject() : job.Release());
+  }
+
   absl::Status Execute(Job& job, const std::string& input) {
     using Cause = JobExit::Cause;
     if (Interrupted()) return CheckAcknowledged(job.Return());
@@ -227,9 +260,7 @@ class QueueCommand {
     CAIRN_RETURN_IF_ERROR(ended.status());
     const int status = ended->cause == Cause::kOwn ? ended->status : -1;
     if (status == 0) return CheckAcknowledged(job.Accept());
-    const OwnedRecord& record = job.record();
-    const std::string name = base::StrCat(record.topic, "/", record.partition, " offset ",
-                                          record.offset, ", delivery ", job.delivery_count(), ": ");
+    const std::string name = NameOf(job);
     if (ended->cause == Cause::kLockLost) {
       Tell(name + "killed, because its lock is lost");
       return absl::OkStatus();
@@ -241,9 +272,8 @@ class QueueCommand {
     const std::string reason =
         status < 0 ? "exceeded the time limit of " + ExactDuration(flags_.time_limit_ms)
                    : base::StrCat("exit status ", status);
-    job.SetError(reason);
-    Tell(base::StrCat(name, reason, ", ", FateOf(job, status == EX_DATAERR)));
-    CAIRN_RETURN_IF_ERROR(CheckAcknowledged(status == EX_DATAERR ? job.Reject() : job.Release()));
+    CAIRN_RETURN_IF_ERROR(
+        Fail(job, reason, status == EX_DATAERR ? Verdict::kReject : Verdict::kRelease));
     if (status != kNotExecutable && status != kNoSuchCommand) return absl::OkStatus();
     // A mistyped command must not use up the deliveries of every job.
     return absl::FailedPreconditionError("the shell cannot run the command of --exec");

@@ -47,7 +47,7 @@ struct ConsumeFlags {
   // of --format json has both, or says why not.
   bool requires_decoded_output() const {
     const bool asks = decode || !record_schemas.empty() || !registry.url.empty();
-    return asks && format == "value" && queue.empty() && !allow_undecoded;
+    return asks && format == "value" && !allow_undecoded;
   }
   Isolation chosen_isolation() const {
     return isolation == "uncommitted" ? Isolation::kUncommitted : Isolation::kCommitted;

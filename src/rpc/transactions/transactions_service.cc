@@ -19,6 +19,7 @@
 #include "log/records.h"
 #include "rpc/append_call.h"
 #include "rpc/groups/group_codec.h"
+#include "rpc/produce_partition.h"
 
 namespace cairn::rpc {
 namespace {
@@ -140,10 +141,10 @@ absl::StatusOr<std::vector<TransactionAppend>> ReadAppends(const ServiceContext&
     CAIRN_RETURN_IF_ERROR(report.Check(operations::kProduce, {.name = batch.topic()}));
     CAIRN_RETURN_IF_ERROR(
         operations::AuthorizeAppend(context.node, report, {.topic = batch.topic()}));
-    CAIRN_RETURN_IF_ERROR(
-        context.broker.FindPartition(batch.topic(), PartitionId(batch.partition())).status());
+    CAIRN_ASSIGN_OR_RETURN(const PartitionId partition, PartitionOf(context, batch));
+    CAIRN_RETURN_IF_ERROR(context.broker.FindPartition(batch.topic(), partition).status());
     const cluster::Topic* const topic = view->metadata.FindTopic(batch.topic());
-    const auto number = static_cast<size_t>(batch.partition());
+    const auto number = static_cast<size_t>(partition.value());
     if (topic == nullptr || number >= topic->partitions.size()) {
       return base::MakeError(absl::StatusCode::kUnavailable,
                              "the topic has just changed; try again", base::reason::kNotLeader);
