@@ -143,6 +143,22 @@ class StoredFormatsTest : public ::testing::Test {
     EXPECT_EQ(SortedLines(jobs.out), SortedLines("again-2\nnew-5\n")) << jobs.err;
   }
 
+  // The last of more changes than a metadata snapshot covers. The sample's export lacks this topic.
+  void ExpectAndDeleteChangedTopic(const std::string& address) {
+    if (!Has("a/controller/metadata.snapshot")) return;
+    FinishedProcess described;
+    EXPECT_TRUE(Await([&] {
+      described = RunCommand(
+          Cairn({"topic", "describe", "changed", "--output", "json", "--addr", address}));
+      return described.out.contains(R"("retention_bytes":1000004500)");
+    })) << described.out
+        << described.err;
+
+    const FinishedProcess deleted =
+        RunCommand(Cairn({"topic", "delete", "changed", "--yes", "--addr", address}));
+    EXPECT_EQ(deleted.exit_code, 0) << deleted.err;
+  }
+
   // A paused queue with a dead letter, a job that was delayed, and a new job.
   void ExpectDeclaredQueue(const std::string& prefix, const std::string& address) {
     if (!Has(prefix + ".queue.json")) return;
@@ -299,6 +315,7 @@ TEST_F(StoredFormatsTest, AClusterOfThreeReadsWhatEachReleaseStored) {
                                          "--start-join-addrs", "127.0.0.1:29411"}));
     for (const ServerProcess* node : {&a, &b, &c}) ExpectAllTopics("three", node->address());
     ExpectGroup("three", a.address());
+    ExpectAndDeleteChangedTopic(a.address());
     ExpectSchemasAndQueue("three", a.address());
     ExpectDeclaredQueue("three", a.address());
     for (ServerProcess* node : {&a, &b, &c}) node->Kill();
