@@ -25,7 +25,11 @@ if(PROJECT_IS_TOP_LEVEL)
   file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/lib/cairn)
   foreach(name IN LISTS CAIRN_RUNTIME_LIBRARIES)
     cairn_find_gcc_file(library ${name})
-    file(CREATE_LINK ${library} ${CMAKE_BINARY_DIR}/lib/cairn/${name} SYMBOLIC)
+    # The original's search path is relative to the compiler's directory.
+    set(copy ${CMAKE_BINARY_DIR}/lib/cairn/${name})
+    file(COPY_FILE ${library} ${copy}.new)
+    file(RPATH_REMOVE FILE ${copy}.new)
+    file(RENAME ${copy}.new ${copy})
   endforeach()
   set(CMAKE_BUILD_RPATH $ORIGIN/../lib/cairn)
   if(CAIRN_SANITIZE) # GCC's sanitizers have shared libraries, too

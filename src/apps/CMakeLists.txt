@@ -16,7 +16,7 @@ cairn_layer(apps EXCEPTIONS
        commands/archive.cc commands/archive_admin.cc commands/archive_verify.cc commands/backup.cc commands/bench.cc
        commands/certs.cc commands/cluster.cc commands/consume.cc commands/debug.cc commands/docs.cc commands/gossip.cc
        commands/group.cc commands/group_reset.cc commands/help.cc commands/log.cc commands/produce.cc commands/profile.cc
-       commands/accept_loss.cc commands/stop_node.cc admin/node_names.cc commands/recover.cc commands/restore.cc commands/server.cc
+       commands/accept_loss.cc commands/stop_node.cc admin/added_partitions.cc admin/node_names.cc commands/recover.cc commands/restore.cc commands/server.cc
        commands/sim.cc commands/top.cc commands/topic.cc commands/transaction.cc commands/user.cc commands/version.cc completion.cc access/kafka_acls.cc
        output/interactive.cc man_page.cc access/new_password.cc flags/number_flag.cc storage/opened_store.cc help/option_text.cc access/policy_check.cc flags/profiles.cc program.cc
        commands/mirror.cc mirror/mirror_checks.cc mirror/mirror_copy.cc mirror/metrics_server.cc mirror/mirror_output.cc mirror/source_flags.cc
@@ -62,10 +62,9 @@ install(TARGETS cairn RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 # The build has that path from the start. Otherwise CMake pads the build's RUNPATH with a colon, and the loader takes the
 # empty entry for the working directory.
 set_target_properties(cairn PROPERTIES INSTALL_RPATH "${CMAKE_BUILD_RPATH}" BUILD_WITH_INSTALL_RPATH ON)
-foreach(name IN LISTS CAIRN_RUNTIME_LIBRARIES)
-  cairn_find_gcc_file(library ${name})
-  install(FILES ${library} DESTINATION lib/cairn RENAME ${name})
-endforeach()
+if(PROJECT_IS_TOP_LEVEL)
+  install(DIRECTORY ${CMAKE_BINARY_DIR}/lib/cairn DESTINATION lib)
+endif()
 install(FILES ${docs_dir}/cairn.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(FILES ${docs_dir}/cairn.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions
   RENAME cairn)

@@ -17,6 +17,10 @@ constexpr int kMaxDepth = 3;
 absl::Status Collect(env::FileSystem& fs, const std::string& path, int depth,
                      std::vector<StoredLog>& logs) {
   CAIRN_ASSIGN_OR_RETURN(const auto entries, env::ListThroughLinks(fs, path));
+  if (depth > 0 && std::ranges::contains(entries, "cairn.json", &env::DirectoryEntry::name)) {
+    return absl::InvalidArgumentError(
+        base::StrCat(path, " is a data directory; name it instead of a directory above it"));
+  }
   StoredLog found{.directory = path, .segments = {}, .whole = true};
   const bool is_log = std::ranges::any_of(entries, [](const env::DirectoryEntry& entry) {
     return entry.name == "log-start" && !entry.is_directory;

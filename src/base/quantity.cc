@@ -176,7 +176,7 @@ struct DoubtfulRange {
   std::string_view symbol;        // of `unit`
   std::string_view usual_symbol;  // of the unit that was probably meant
 };
-// Covers days, hours and minutes, and up to 41 days in seconds.
+// One hour. Covers days, hours and minutes.
 constexpr int64_t kLeastBareMs = 3'600'000;
 // Covers gigabytes and megabytes.
 constexpr int64_t kLeastBareBytes = 1'000'000;
@@ -199,12 +199,19 @@ std::optional<DoubtfulRange> DoubtfulRangeOf(std::string_view setting) {
   return std::nullopt;
 }
 
+// Up to ten years, unless the number is also whole hours in milliseconds.
+bool IsDaysInSeconds(int64_t number) {
+  constexpr int64_t kDaySeconds = 86'400;
+  return number % kDaySeconds == 0 && number <= 3'653 * kDaySeconds && number % kLeastBareMs != 0;
+}
+
 std::optional<int64_t> DoubtfulNumber(const std::optional<DoubtfulRange>& range,
                                       std::string_view text) {
   if (!range) return std::nullopt;
   const auto bare = ParseWholeQuantity(text, unit::kNumber);
-  if (!bare.ok() || *bare < range->least || *bare >= range->end) return std::nullopt;
-  return *bare;
+  if (!bare.ok() || *bare < range->least) return std::nullopt;
+  const bool is_doubtful = *bare < range->end || (range->symbol == "ms" && IsDaysInSeconds(*bare));
+  return is_doubtful ? std::optional(*bare) : std::nullopt;
 }
 
 }  // namespace

@@ -70,11 +70,11 @@ TEST(QuantityTest, ASmallRetentionRequiresItsUnit) {
         "min.compaction.lag.ms", "default_retention_ms", "group_offsets_retention_ms"}) {
     EXPECT_THAT(CheckUnitIsGiven(name, "30").ToString(), testing::ContainsRegex("30d.* 30ms"))
         << name;
-    for (const char* bare : {" 030", "3e1", "0x1e", "604800", "3599999"}) {
+    for (const char* bare : {" 030", "3e1", "0x1e", "604800", "3599999", "7776000", "31536000"}) {
       EXPECT_FALSE(CheckUnitIsGiven(name, bare).ok()) << name << bare;
       EXPECT_EQ(CheckUnitIsGiven(name, WithRequiredUnit(name, bare)), absl::OkStatus());
     }
-    for (const char* clear : {"30ms", "0s", "-1", "3600000"}) {
+    for (const char* clear : {"30ms", "0s", "-1", "3600000", "5400000", "86400000"}) {
       EXPECT_EQ(CheckUnitIsGiven(name, clear), absl::OkStatus()) << name;
       EXPECT_EQ(WithRequiredUnit(name, clear), clear);
     }

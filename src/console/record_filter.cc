@@ -42,6 +42,43 @@ bool IsBinary(std::string_view value) {
   return std::ranges::any_of(value, is_control) || !base::IsUtf8(value);
 }
 
+std::string_view WithoutJsonPadding(std::string_view text) {
+  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);  // a byte order mark
+  return base::Trim(text);
+}
+
+// Protobuf omits such a member.
+bool IsDefault(const Json& value) {
+  return value.empty() || value == 0 || value == false || value == "" || value == "0";
+}
+
+// Whether both are encoded as the same key. Decimals and Protobuf's 64-bit integers are decoded as
+// strings, but can be written as numbers.
+bool IsSameKey(const Json& decoded, const Json& wanted, int depth = 0) {
+  constexpr int kMaxDepth = 100;
+  if (depth > kMaxDepth) return false;
+  if (decoded.is_string() && wanted.is_number()) {
+    return base::ParseJson(decoded.get_ref<const std::string&>()) == wanted;
+  }
+  if (decoded.is_array() && wanted.is_array()) {
+    return std::ranges::equal(decoded, wanted, [depth](const Json& one, const Json& other) {
+      return IsSameKey(one, other, depth + 1);
+    });
+  }
+  if (!decoded.is_object() || !wanted.is_object()) return decoded == wanted;
+
+  for (const auto& [name, member] : wanted.items()) {
+    if (!decoded.contains(name) && !IsDefault(member)) return false;
+  }
+  for (const auto& [name, member] : decoded.items()) {
+    const auto other = wanted.find(name);
+    if (other == wanted.end() ? !IsDefault(member) : !IsSameKey(member, *other, depth + 1)) {
+      return false;
+    }
+  }
+  return true;
+}
+
 absl::Status Undecoded(std::string_view part, std::string_view why) {
   return absl::FailedPreconditionError(base::StrCat("its ", part, " cannot be decoded: ", why));
 }
@@ -56,6 +93,9 @@ absl::Status CheckSearched(const RecordFilter& filter, const log::RecordView& re
   }
   if (filter.has_field() && value.json.empty() && IsBinary(record.value.value_or(""))) {
     return Undecoded("value", "it is binary, and has no schema");
+  }
+  if (value.json.empty() && filter.MayHideField(record.value.value_or(""))) {
+    return Undecoded("value", "it is not valid JSON");
   }
   if (RecordDecoder::MayHaveBinaryKey(record)) return absl::OkStatus();
   const std::string why = RecordDecoder::KeyFailure(record, key);
@@ -116,7 +156,10 @@ absl::StatusOr<bool> MatchesDecoded(const RecordFilter& filter, const log::Recor
       return Undecoded("key", why);
     }
     if (key.json.empty()) return false;
-    if (key.json != *filter.key() && base::ParseJson(key.json) != Json(*filter.key())) return false;
+    const Json decoded = base::ParseJson(key.json);
+    if (decoded != Json(*filter.key()) && !IsSameKey(decoded, base::ParseJson(*filter.key()))) {
+      return false;
+    }
   }
   if (filter.Matches(record)) return true;
 
@@ -138,6 +181,13 @@ bool RecordFilter::MayMatch(std::string_view records) const {
   return (!key_ || records.find(*key_) != records.npos) && MayHaveText(records);
 }
 
+bool RecordFilter::MayHideField(std::string_view value) const {
+  if (field_.empty()) return false;
+  value = WithoutJsonPadding(value);
+  const bool resembles_json = value.starts_with('{') || value.starts_with("[{");
+  return resembles_json && MayHaveText(value) && !Json::accept(value);
+}
+
 bool RecordFilter::MayHaveText(std::string_view bytes) const {
   // These may be several records, in which a length can look like a backslash.
   if (pattern_ == nullptr || HasEscape(bytes, escape_letters_)) return true;
@@ -155,8 +205,8 @@ bool RecordFilter::HasLiterally(std::string_view bytes) const {
 }
 
 bool RecordFilter::FieldMatches(std::string_view text) const {
-  const size_t first = text.find_first_not_of(" \t\r\n");
-  if (first == text.npos || (text[first] != '{' && text[first] != '[')) return false;
+  text = WithoutJsonPadding(text);
+  if (!text.starts_with('{') && !text.starts_with('[')) return false;
   if (!MayHaveText(text)) return false;  // rejects most records without parsing them
   return field_.AnyOf(base::ParseJson(text), [this](const Json& value) { return Equals(value); });
 }

@@ -34,7 +34,7 @@ class RecordFilter {
   RecordFilter& operator=(RecordFilter&&) noexcept;
   ~RecordFilter();
 
-  // Also requires the key, or its decoded form, to be exactly `key`.
+  // Also requires the key, to be `key`, or its decoded form to be that text or JSON value.
   void RequireKey(std::string key) { key_ = std::move(key); }
   const std::optional<std::string>& key() const { return key_; }
 
@@ -46,6 +46,8 @@ class RecordFilter {
   bool Matches(const log::RecordView& record) const;
   // False: none of the records in these bytes matches.
   bool MayMatch(std::string_view records) const;
+  // True if `value` resembles JSON and may have the wanted field, but cannot be parsed.
+  bool MayHideField(std::string_view value) const;
 
  private:
   RecordFilter();

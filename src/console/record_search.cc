@@ -199,7 +199,11 @@ bool RecordSearch::IsFull() const {
 }
 
 void RecordSearch::Run() {
-  if (query_.newest_first) return RunNewestFirst();
+  query_.newest_first ? RunNewestFirst() : RunOldestFirst();
+  NoteOpenTransactions();
+}
+
+void RecordSearch::RunOldestFirst() {
   const size_t bytes =
       std::clamp(kReadBytes / std::max<size_t>(places_.size(), 1), kLeastReadBytes, kMostReadBytes);
   // The partitions, ordered by the time of their next batch.
@@ -235,6 +239,15 @@ void RecordSearch::Run() {
   for (const auto& [time, number] : order) left_[number] = places_[number].next;
   for (const auto& [number, next] : left_) {
     unseen_ += places_[number].end.value() - next.value();
+  }
+}
+
+void RecordSearch::NoteOpenTransactions() {
+  for (const auto& [number, place] : places_) {
+    const broker::LogEnds ends = place.partition->ends();
+    if (!note_.empty() || ends.last_stable >= ends.high_watermark) continue;
+    note_ = base::StrCat("partition ", number.value(), " has an open transaction at offset ",
+                         ends.last_stable.value(), ", so its later records are not searched");
   }
 }
 

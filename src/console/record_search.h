@@ -71,7 +71,9 @@ class RecordSearch {
     Offset resume() const { return matches.empty() ? scanned_from : matches.back().offset + 1; }
   };
 
+  void RunOldestFirst();
   void RunNewestFirst();
+  void NoteOpenTransactions();
   absl::StatusOr<Backward> BeginBackward(PartitionId number, Place& place) const;
   // False: the deadline has passed, and `backward` is unchanged.
   absl::StatusOr<bool> ScanWindow(PartitionId number, Place& place, Backward& backward);

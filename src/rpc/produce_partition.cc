@@ -20,10 +20,21 @@ absl::Status NeedsOnePartition(std::string_view why) {
   return base::MakeError(absl::StatusCode::kInvalidArgument, why, base::reason::kMalformedBatch);
 }
 
+absl::StatusOr<int32_t> PartitionCountOf(const ServiceContext& context, std::string_view topic) {
+  // The topic may have grown while this node was down.
+  CAIRN_RETURN_IF_ERROR(context.node.gate().CheckCaughtUp());
+  CAIRN_ASSIGN_OR_RETURN(const broker::TopicInfo info, context.broker.DescribeTopic(topic));
+  return info.partition_count;
+}
+
 // Returns nullopt if no record has a key.
-absl::StatusOr<std::optional<int32_t>> PartitionOfKeys(const auto& records, int32_t partition_count,
-                                                       std::optional<int32_t> chosen = {}) {
-  for (const auto& record : records) {
+absl::StatusOr<std::optional<int32_t>> PartitionOfKeys(const logapi::v1::ProduceRequest& request,
+                                                       int32_t partition_count) {
+  std::optional<int32_t> chosen;
+  if (request.record().has_key()) {
+    chosen = client::PartitionForKey(request.record().key(), partition_count);
+  }
+  for (const logapi::v1::Record& record : request.records()) {
     if (!record.has_key()) continue;
     const int32_t partition = client::PartitionForKey(record.key(), partition_count);
     if (chosen && *chosen != partition) {
@@ -46,20 +57,19 @@ bool AppliesToOnePartition(const logapi::v1::ProduceRequest& request) {
 }
 
 // The client may have meant 0, or may have left the choice to the node.
-absl::Status CheckBelongsToZero(const logapi::v1::ProduceRequest& request,
-                                const logapi::v1::Record& record, int32_t partition_count) {
+absl::Status CheckBelongsToZero(const auto& record, int32_t partition_count, bool may_follow_keys) {
   if (!record.has_key()) return absl::OkStatus();
   const int32_t partition = client::PartitionForKey(record.key(), partition_count);
   if (partition == 0) return absl::OkStatus();
 
   const std::string_view by_key =
-      AppliesToOnePartition(request) ? "" : ", or to -1 so that each key chooses its partition";
+      may_follow_keys ? ", or to -1 so that each key chooses its partition" : "";
   return base::MakeError(
       absl::StatusCode::kInvalidArgument,
       base::StrCat("the request names no partition, and has a key that belongs to partition ",
                    partition, "; set `partition` to ", partition, by_key,
                    ". To write to partition 0 regardless, set it to 0, with code that is generated "
-                   "from the log.proto of cairn 0.9 or later"),
+                   "from the .proto files of cairn 0.9 or later"),
       base::reason::kMalformedBatch, {{"key_partition", base::StrCat(partition)}});
 }
 
@@ -83,51 +93,37 @@ absl::StatusOr<PartitionId> PartitionOf(const ServiceContext& context,
         "apply to one partition; name that partition");
   }
 
-  // The topic may have grown while this node was down.
-  CAIRN_RETURN_IF_ERROR(context.node.gate().CheckCaughtUp());
-  CAIRN_ASSIGN_OR_RETURN(const broker::TopicInfo topic,
-                         context.broker.DescribeTopic(TopicName(request.topic())));
+  CAIRN_ASSIGN_OR_RETURN(const int32_t count,
+                         PartitionCountOf(context, TopicName(request.topic())));
   if (!request.has_partition()) {
-    CAIRN_RETURN_IF_ERROR(CheckBelongsToZero(request, request.record(), topic.partition_count));
+    const bool may_follow_keys = !AppliesToOnePartition(request);
+    CAIRN_RETURN_IF_ERROR(CheckBelongsToZero(request.record(), count, may_follow_keys));
     for (const logapi::v1::Record& record : request.records()) {
-      CAIRN_RETURN_IF_ERROR(CheckBelongsToZero(request, record, topic.partition_count));
+      CAIRN_RETURN_IF_ERROR(CheckBelongsToZero(record, count, may_follow_keys));
     }
     return PartitionId(0);
   }
 
-  std::optional<int32_t> of_single;
-  if (request.record().has_key()) {
-    of_single = client::PartitionForKey(request.record().key(), topic.partition_count);
-  }
-  CAIRN_ASSIGN_OR_RETURN(const std::optional<int32_t> by_key,
-                         PartitionOfKeys(request.records(), topic.partition_count, of_single));
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<int32_t> by_key, PartitionOfKeys(request, count));
   if (by_key) return PartitionId(*by_key);
 
   // All topics share the counter. Without the hash, two topics that are written in turn could each
   // use only half of their partitions.
-  return PartitionId(
-      client::PartitionForKey(base::StrCat(context.streams.NewNumber()), topic.partition_count));
+  return PartitionId(client::PartitionForKey(base::StrCat(context.streams.NewNumber()), count));
 }
 
-void FollowKeysIfOmitted(v1::WriteRecordsRequest& request) {
-  for (v1::WriteRecordsRequest::Batch& batch : *request.mutable_batches()) {
-    const bool has_key =
-        std::ranges::any_of(batch.records(), &v1::WriteRecordsRequest::Record::has_key);
-    if (has_key && !batch.has_partition()) batch.set_partition(kPartitionByKey);
+absl::Status CheckOmittedPartition(const ServiceContext& context,
+                                   const v1::WriteRecordsRequest::Batch& batch) {
+  if (batch.has_partition()) return absl::OkStatus();
+  if (std::ranges::none_of(batch.records(), &v1::WriteRecordsRequest::Record::has_key)) {
+    return absl::OkStatus();
   }
-}
 
-absl::StatusOr<PartitionId> PartitionOf(const ServiceContext& context,
-                                        const v1::WriteRecordsRequest::Batch& batch) {
-  if (batch.partition() != kPartitionByKey) return PartitionId(batch.partition());
-
-  CAIRN_RETURN_IF_ERROR(context.node.gate().CheckCaughtUp());
-  CAIRN_ASSIGN_OR_RETURN(const broker::TopicInfo topic,
-                         context.broker.DescribeTopic(batch.topic()));
-  CAIRN_ASSIGN_OR_RETURN(const std::optional<int32_t> by_key,
-                         PartitionOfKeys(batch.records(), topic.partition_count));
-  if (!by_key) return NeedsOnePartition("a batch with partition -1 needs a record with a key");
-  return PartitionId(*by_key);
+  CAIRN_ASSIGN_OR_RETURN(const int32_t count, PartitionCountOf(context, batch.topic()));
+  for (const v1::WriteRecordsRequest::Record& record : batch.records()) {
+    CAIRN_RETURN_IF_ERROR(CheckBelongsToZero(record, count, /*may_follow_keys=*/false));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace cairn::rpc

@@ -25,10 +25,9 @@ void FollowKeysIfOmitted(logapi::v1::ProduceRequest& request);
 absl::StatusOr<PartitionId> PartitionOf(const ServiceContext& context,
                                         const logapi::v1::ProduceRequest& request);
 
-// The same two for the batches of a transaction. In a binary request, an omitted partition is 0,
-// because the C++ library of 0.8 sends a 0 like that.
-void FollowKeysIfOmitted(v1::WriteRecordsRequest& request);
-absl::StatusOr<PartitionId> PartitionOf(const ServiceContext& context,
-                                        const v1::WriteRecordsRequest::Batch& batch);
+// The same check for a batch of a transaction. Its keys never choose, because the client counts
+// `base_sequence` for each partition.
+absl::Status CheckOmittedPartition(const ServiceContext& context,
+                                   const v1::WriteRecordsRequest::Batch& batch);
 
 }  // namespace cairn::rpc

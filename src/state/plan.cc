@@ -96,6 +96,26 @@ class Planner {
     return wanted;
   }
 
+  static bool TakesLetters(const TopicState& topic) {
+    const auto accepts = topic.configs.find(std::string(cluster::kAcceptsDeadLetters));
+    return accepts != topic.configs.end() && broker::IsTrue(accepts->second);
+  }
+
+  // The nodes' defaults are meant for other topics, and could remove or reject failed jobs.
+  void KeepRoomForLetters(const std::string& name, TopicState& wanted) const {
+    if (!TakesLetters(wanted)) return;
+    const auto old = current_.topics->find(name);
+    if (old == current_.topics->end()) {
+      wanted.configs.insert({{"retention.ms", "-1"}, {"retention.bytes", "-1"}});
+      return;
+    }
+    for (const auto& [config, value] : old->second.configs) {
+      const bool is_limit = config.starts_with("retention.") || config.contains("max.");
+      if (is_limit && !old->second.inherited.contains(config))
+        wanted.configs.emplace(config, value);
+    }
+  }
+
   void Topics() {
     // The schema registry creates its topic, and restores and promotions change its gaps.
     const Configs registry =
@@ -107,6 +127,7 @@ class Planner {
         if (writer != registry.end()) topic.configs.insert(*writer);
         if (gaps != registry.end()) topic.configs[gaps->first] = gaps->second;
       }
+      if (options_.protects_queues) KeepRoomForLetters(name, topic);
       Topic(name, topic);
     }
     if (!options_.deletes_topics) return;
@@ -114,9 +135,7 @@ class Planner {
       if (wanted_.topics->contains(name) || name == broker::kDefaultTopic) continue;
       if (name == broker::kSchemasTopic) continue;  // whichever registry writes it
       // A worker may have created it, so the file's author need not know of it.
-      const auto accepts = topic.configs.find(std::string(cluster::kAcceptsDeadLetters));
-      const bool has_letters = accepts != topic.configs.end() && broker::IsTrue(accepts->second);
-      if (options_.protects_queues && has_letters) {
+      if (options_.protects_queues && TakesLetters(topic)) {
         plan_.warnings.push_back(TopicSubject(name) +
                                  " is not listed, but stays, because it takes failed jobs; list "
                                  "it, or run `cairn topic delete`");
@@ -229,6 +248,15 @@ class Planner {
                                " is not listed, but keeps its settings, because its failed jobs "
                                "would get no dead letters; list it, or run `cairn queue delete`");
       return;
+    }
+    // A worker may have added these, so only other values replace them.
+    if (options_.protects_queues && !IsSet(settings, cluster::kDeadLetterTopic) &&
+        TextOf(settings, cluster::kQueueDiscards) != "true") {
+      keep(cluster::kDeadLetterTopic);
+      keep(cluster::kDeadLetterCopies);
+    }
+    if (options_.protects_queues && TextOf(old, cluster::kQueueDiscards) == "false") {
+      keep(cluster::kQueueDiscards);
     }
     // The cluster adds this setting to a new queue.
     if (cluster::LacksCopySetting(settings) && TextOf(old, cluster::kDeadLetterCopies) == "true")

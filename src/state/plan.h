@@ -61,7 +61,7 @@ struct PlanOptions {
   bool deletes = false;
   bool deletes_topics = false;
   // With `deletes`, a paused queue stays paused unless the wanted state says otherwise, and a queue
-  // that it does not list keeps its dead letters.
+  // keeps its dead-letter topic, with that topic's limits.
   bool protects_queues = false;
   // The topics on which existing offsets are replaced. Elsewhere, only missing ones are set.
   std::set<std::string> replaces_offsets = {};

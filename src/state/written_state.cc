@@ -33,7 +33,10 @@ class OffsetFitter {
       if (is_exported && !choice_.resets) {
         unset.insert(place.first);
       } else if (is_exported || (choice_.trusts && committed.offset <= log->end)) {
+        // Before the log's start, a Kafka consumer would skip to the end.
+        if (committed.offset < log->start) rewound.insert(place.first);
         wanted[place] = committed;
+        wanted[place].offset = std::max(committed.offset, log->start);
       } else if (is_empty) {
         wanted[place] = {.offset = log->start, .of_queue = committed.of_queue};
         if (committed.offset != log->start) rewound.insert(place.first);
@@ -164,17 +167,24 @@ absl::Status CheckBareNumbers(const ClusterState& current, const Document& docum
 }
 
 absl::Status CheckIsComplete(const Document& document, const Sections& pruned) {
-  // A backup may have only some topics and their groups, and its snapshot does not say.
-  const bool is_snapshot = document.format == kSnapshotFormat && !document.topic_ids.empty();
-  Sections unsafe = is_snapshot ? Sections{Section::kTopics, Section::kGroups} : document.partial;
+  // This format does not say whether it is partial. A backup may have only some topics and their
+  // groups, and so may the export of a user who could not read the ACLs.
+  const bool is_snapshot = !document.topic_ids.empty();
+  const bool is_unproven =
+      document.format == kSnapshotFormat && (is_snapshot || !document.state.acls);
+  Sections unsafe = is_unproven ? Sections{Section::kTopics, Section::kGroups} : document.partial;
   std::erase_if(unsafe, [&](Section section) { return !pruned.contains(section); });
   if (unsafe.empty()) return absl::OkStatus();
 
-  return absl::FailedPreconditionError(
-      base::StrCat("the file may lack some ", NamesOf(unsafe), ", which would be deleted, because ",
-                   is_snapshot ? "it is a snapshot" : "it is marked as partial",
-                   "; apply it without deleting, or select other sections with --only",
-                   is_snapshot ? "" : ", or complete it and remove its line `partial`"));
+  std::string_view cause = "it is marked as partial";
+  std::string_view remedy = "complete it and remove its line `partial`";
+  if (is_unproven) {
+    cause = is_snapshot ? "it is a snapshot" : "format 1 does not say whether it is partial";
+    remedy = "change it to `format: 2` if it is complete";
+  }
+  return absl::FailedPreconditionError(base::StrCat(
+      "the file may lack some ", NamesOf(unsafe), ", which would be deleted, because ", cause,
+      "; apply it without deleting, or select other sections with --only, or ", remedy));
 }
 
 absl::StatusOr<std::vector<std::string>> FitOffsets(

@@ -53,6 +53,7 @@ struct OffsetChoice {
 //   is another, and empty    becomes its start, so that the group skips nothing
 //   is another, with records is an error, unless `trusts` and it lies within the log
 //
+// An offset before the start of its log becomes that start.
 // Leaves to the plan the offsets that would change nothing, and those of unknown partitions.
 // Returns notes. Errors: FAILED_PRECONDITION with the ways forward.
 absl::StatusOr<std::vector<std::string>> FitOffsets(

@@ -27,6 +27,7 @@ TEST(WrittenStateTest, SetsAMissingOffsetOnTheExportedTopicOnlyWhenAsked) {
   const TargetTopic same{.id = "exported", .partitions = {{0, 10}}};
   EXPECT_EQ(FittedOffset(same, {}), "unset");
   EXPECT_EQ(FittedOffset(same, {.resets = true}), "5");
+  EXPECT_EQ(FittedOffset({.id = "exported", .partitions = {{7, 10}}}, {.resets = true}), "7");
 }
 
 TEST(WrittenStateTest, SkipsNoRecordOfAnotherTopic) {
@@ -71,6 +72,10 @@ TEST(WrittenStateTest, APartialSectionOrASnapshotDeletesNothing) {
 
   const Document snapshot = DocumentOf("{format: 1, topics: {t: {}}, topic_ids: {t: a}}");
   EXPECT_THAT(CheckIsComplete(snapshot, {Section::kTopics}).ToString(), HasSubstr("snapshot"));
+  EXPECT_THAT(CheckIsComplete(DocumentOf("{format: 1, topics: {}}"), {Section::kTopics}).ToString(),
+              HasSubstr("format: 2"));
+  EXPECT_EQ(CheckIsComplete(DocumentOf("{format: 1, topics: {}, acls: []}"), {Section::kTopics}),
+            absl::OkStatus());
 }
 
 }  // namespace

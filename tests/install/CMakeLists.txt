@@ -7,7 +7,8 @@ cairn_script_test(install/fetched-without-what-the-server-needs
 cairn_script_test(install/service-manager-hears-of-start-and-stop
   COMMAND tests/install/notify_test $<TARGET_FILE:cairn> LABELS install TIMEOUT 60)
 cairn_script_test(install/built-programs-ignore-the-working-directory
-  COMMAND tests/install/search_path_test $<TARGET_FILE_DIR:cairn> $<TARGET_FILE:cairn_client_shared> LABELS install TIMEOUT 60)
+  COMMAND tests/install/search_path_test $<TARGET_FILE_DIR:cairn> $<TARGET_FILE:cairn_client_shared>
+          ${CMAKE_BINARY_DIR}/lib/cairn LABELS install TIMEOUT 60)
 cairn_script_test(install/debian-packages-hold-what-they-should
   COMMAND tests/install/packages_test LABELS install slow TIMEOUT 1800)
 # It packs the release build, which others start and stop.

@@ -119,9 +119,13 @@ class LeftoversTest(unittest.TestCase):
         self.assertEqual(self.cluster.run("consume", topic, "--linearizable"), records)
 
     def test_a_directory_that_cannot_be_checked_whole_is_not_called_intact(self):
-        done = subprocess.run([CAIRN, "log", "verify", self.node.data], capture_output=True, text=True, check=False)
-        self.assertEqual((done.returncode, done.stdout), (1, ""))
-        self.assertIn("cannot check for missing files", done.stderr)
+        self.node.stop()
+        identity = self.node.data / "cairn.json"
+        identity.write_text(identity.read_text().replace("level-9", "level-99"))
+        for path, cause in ((self.node.data, "cannot check for missing"), (self.node.data.parent, "a data directory")):
+            done = subprocess.run([CAIRN, "log", "verify", path], capture_output=True, text=True, check=False)
+            self.assertEqual((done.returncode, done.stdout), (1, ""))
+            self.assertIn(cause, done.stderr)
 
     def test_an_interrupted_roll_is_no_damage_but_an_emptied_segment_is(self):
         self.cluster.run("topic", "create", "orders")

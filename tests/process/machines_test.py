@@ -175,6 +175,7 @@ class NamesTest(unittest.TestCase):
         lab, cluster = self.start()
         self.assertIn("node 1 (node-3) may be stopped", cluster.run("cluster", "may-stop", "node-3"))
         self.assertIn("node 3 (node-1) may be stopped", cluster.run("cluster", "may-stop", "3"))
+        cluster.fails("cluster", "may-stop", "4", saying="no node 4")
         self.assertIn(
             "led by node 2 (node-4)", cluster.run_until_ok("cluster", "transfer", "default", "0", "--to", "node-4")
         )

@@ -11,6 +11,7 @@ import time
 import unittest
 from pathlib import Path
 
+from access import open_http
 from harness import HTTP, Cairn, Lab, wait_until
 
 CAIRN = os.path.abspath(sys.argv.pop(1))
@@ -134,6 +135,17 @@ class LoadTest(WithCluster):
         self.cairn.fails(*keep, stdin='{"partition": 3}', saying="line 1 .*partitions 0 to 2, not 3")
         self.cairn.fails(*keep, stdin='{"value": "v"}', saying="line 1 .*requires a partition")
 
+    def test_a_compacted_topic_keeps_each_key_in_one_partition_and_in_order(self):
+        topic = self.topic("table", "--cleanup-policy", "compact")
+        self.cairn.run("topic", "alter", topic, "--partitions", "2")
+        lines = [{"partition": number, "key": "k", "value": "v", "timestamp_ms": 9 - number} for number in range(2)]
+        self.assertRegex(self.failed_load(topic, lines, "--ignore-partitions")["message"], "line 2 .*newer record")
+        self.cairn.run("produce", topic, "--jsonl", "--ignore-partitions", stdin=jsonl(reversed(lines)))
+
+        self.cairn.fails("topic", "alter", topic, "--partitions", "3", saying="--move-keys")
+        self.cairn.fails("apply", "-", stdin="topics: {table: {partitions: 3}}", saying="--move-keys")
+        self.cairn.run("topic", "alter", topic, "--partitions", "3", "--move-keys")
+
 
 class SearchTest(WithCluster):
     ORDER = '{"type": "record", "name": "Order", "fields": [{"name": "customer", "type": "string"}]}'
@@ -167,21 +179,35 @@ class SearchTest(WithCluster):
             ("unknown", {"value": unknown}, ("--field", "customer", "--find", "ann")),
             ("truncated", {"value": truncated}, ("--find", "ann")),
             ("schemaless", {"value": b"\x06ann"}, ("--field", "customer", "--find", "ann")),
+            ("lenient", {"value": b'{"customer": "ann", "total": NaN}'}, ("--field", "customer", "--find", "ann")),
             ("unknown-key", {"key": unknown, "value": b"text"}, ("--key", "ann")),
         ):
             with self.subTest(name):
                 self.store(self.orders(name), **parts)
-                # The second run of the group shows that the record was not committed.
+                # The second run of the group shows that only the earlier records were committed.
                 for group in ((), ("--group", name), ("--group", name)):
                     self.cairn.fails(
                         "consume", name, *flags, *group, saying=f"search the record at offset 3 of {name}/0"
                     )
+                self.assertEqual(self.offsets(name, "--group", name), [3])
                 self.assertEqual(self.offsets(name, *flags, "--allow-undecoded"), [0, 2])
 
         printed = self.cairn.attempt("consume", "truncated", "--decode")
         self.assertEqual((printed.returncode, len(printed.stdout.splitlines())), (1, 3))
         self.assertEqual(len(self.values("truncated", "--decode", "--allow-undecoded")), 4)
         self.assertIn("value_note", self.records("truncated", "--decode")[3])
+
+    def test_a_key_is_found_as_it_was_written(self):
+        schema = self.lab.write("key.proto", 'syntax = "proto3"; message Key { int64 id = 1; string shop = 2; }')
+        self.cairn.run("schema", "register", "spelled-key", schema)
+        keys = ('{"shop": "a", "id": 42}', '{"id": 42, "shop": ""}', '{"id": 43}')
+        lines = "".join(f"{key}|value\n" for key in keys)
+        flags = ("--key-separator", "|", "--key-schema", "spelled-key")
+        self.cairn.run("produce", self.topic("spelled"), *flags, stdin=lines)
+        self.assertEqual([self.offsets("spelled", "--key", key) for key in keys], [[0], [1], [2]])
+
+        self.store(self.topic("marked"), value=b'\xef\xbb\xbf{"customer": "ann"}')
+        self.assertEqual(self.offsets("marked", "--field", "customer", "--find", "ann"), [0])
 
     def test_integer_keys_and_plain_text_do_not_fail_a_search(self):
         self.store(self.orders("mixed"), key=(1 << 24).to_bytes(8, "big"), value=b"text")
@@ -204,11 +230,14 @@ class PositionTest(WithCluster):
     def transact(self, topic, partition, values, *, commit):
         self.begin(topic, partition, values)(commit=commit)
 
-    def test_a_tombstone_in_a_transaction_follows_its_key(self):
+    def test_a_tombstone_in_a_transaction_cannot_miss_its_key(self):
         topic = self.topic("erased", "-p", "5", "-r", "1")
         self.cairn.run("produce", topic, "--key", "abc", stdin="address\n")
         session = {"id": topic} | self.cairn.call_until_ok("cairn.v1.Transactions/InitProducer", {"id": topic})
         batch = {"topic": topic, "records": [{"key": encoded("abc")}]}
+        rejected = self.cairn.call("cairn.v1.Transactions/WriteRecords", session | {"batches": [batch]})
+        self.assertIn("a key that belongs to partition 2", str(rejected))
+        batch["partition"] = 2
         self.cairn.call_until_ok("cairn.v1.Transactions/WriteRecords", session | {"batches": [batch]})
         self.cairn.call_until_ok("cairn.v1.Transactions/EndTransaction", session | {"commit": True})
 
@@ -221,9 +250,18 @@ class PositionTest(WithCluster):
         end = self.begin(topic, 1, ["open"])
         self.cairn.run("produce", topic, "-p", "1", stdin="hidden\n")
 
-        short = self.cairn.attempt("consume", topic, "--timeout", "2")
+        def read_until_timeout():
+            """On a busy machine, the short timeout can end an earlier call."""
+            done = self.cairn.attempt("consume", topic, "--timeout", "2")
+            return "partition 1 has an open transaction at offset 0" in done.stderr and done
+
+        short = wait_until(read_until_timeout, "the read ends at the transaction")
         self.assertEqual((short.returncode, short.stdout), (1, "first\n"))
-        self.assertIn("partition 1 has an open transaction at offset 0", short.stderr)
+        search = f"/search.json?topic={topic}"
+        wait_until(
+            lambda: "open transaction" in json.load(open_http(self.cairn.ports[0], search, "admin")).get("note", ""),
+            "the console names the transaction",
+        )
         self.assertEqual(self.values(topic, "-n", "1"), ["first"])
         self.assertEqual(self.values(topic, "--until", "0") + self.values(topic, "--from", "latest"), [])
 

@@ -93,6 +93,23 @@ class FailedJobsTest(KeepingCase):
         self.node.run("queue", "create", queue.name, "--topics", queue.name)
         self.assertEqual(queue.take(1)[0]["offset"], "2")
 
+    def test_a_redrive_fails_while_jobs_wait_for_their_letters(self):
+        queue = self.declare("blocked")
+        self.node.run("topic", "alter", "blocked-dead-letters", "--max-record-bytes", "100B")
+        queue.send("large" * 100)
+        self.work(queue, "exit 65")
+        wait_until(lambda: queue.describe().get("dead_letter_error"), "the letter is rejected")
+        self.node.fails("queue", "redrive", queue.name, saying="need their dead letters first")
+
+    def test_a_queue_that_a_worker_has_created_copies_by_default(self):
+        queue = self.undeclared("copying", Cairn(self.lab, "copying", 1, without=["secured"]))
+        self.work(queue, "true")
+        queue.set("--delete-config", "errors.deadletterqueue.copy.record.enable")
+        queue.send("job")
+        self.work(queue, "exit 65")
+        self.await_total(queue, "dead_lettered", 1)
+        self.assertEqual(self.redrive(queue)["redriven"], 1)
+
 
 class ConditionsTest(KeepingCase):
     def rejects(self, *words, saying):
@@ -126,6 +143,23 @@ class ConditionsTest(KeepingCase):
         self.rejects(*compacted, saying="must not be compacted")
         self.node.run("queue", "delete", "refunds", "--yes")
         self.node.run(*compacted)
+
+    def test_neither_a_file_nor_another_topic_hides_failed_jobs(self):
+        cluster = Cairn(self.lab, "applied", 1, without=["secured"])
+        queue = self.undeclared("kept", cluster)
+        queue.send("job")
+        self.work(queue, "exit 65")
+        self.await_total(queue, "dead_lettered", 1)
+        before = cluster.run("export", "--only", "topics,groups")
+        letters = f"kept-dead-letters: {{configs: {{{TAKES_LETTERS}: true}}}}"
+        cluster.run("apply", "-", "--delete", "--yes", stdin=f"{{topics: {{{letters}}}, groups: {{kept: {{}}}}}}")
+        self.assertEqual(cluster.run("export", "--only", "topics,groups"), before)
+
+        cluster.run("topic", "create", "other", "--config", f"{TAKES_LETTERS}=true")
+        for command in ("set", "create"):
+            cluster.fails("queue", command, queue.name, "--topics", queue.name, "--dead-letters", "other", saying="--leave-letters")
+        self.assertEqual(self.redrive(queue)["redriven"], 1)
+        queue.set("--dead-letters", "other")
 
     def test_a_later_change_of_a_queue_meets_the_conditions_of_its_creation(self):
         queue = self.undeclared("changed")
@@ -173,6 +207,15 @@ class DeliveryTimeTest(KeepingCase):
         self.node.run("topic", "alter", queue.name, "--retention-ms", "9d")
         self.assertEqual(self.redrive(queue, "--reason", "retention.ms")["redriven"], 1)
         self.assertEqual((self.drain(queue), queue.total("delayed")), ([], 3))
+
+    def test_the_fetch_that_creates_a_queue_checks_retention_and_both_names(self):
+        queue = self.undeclared("first", Cairn(self.lab, "first", 1, without=["secured"]))
+        queue.cluster.run("topic", "alter", queue.name, "--retention-ms", "7d")
+        for name, days in (("cairn-deliver-at", 8), ("Cairn-Deliver-At", 6)):
+            queue.cluster.run("produce", queue.name, "-H", f"{name}={time.time() + days * 86_400}", stdin="job\n")
+        self.work(queue, "true")
+        self.await_total(queue, "dead_lettered", 1)
+        self.assertEqual(queue.total("delayed"), 1)
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@
 #include <optional>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "apps/command.h"
 #include "apps/flags/number_flag.h"
 #include "apps/flags/separator_flag.h"
@@ -243,6 +244,7 @@ class InputLoad {
     }
     if (flags_.keep_partitions) CAIRN_RETURN_IF_ERROR(CheckNamedPartition());
     if (ReadsNamedPartitions()) CAIRN_RETURN_IF_ERROR(CheckKeyIsInNamedPartition(record));
+    if (needs_keys_ && !flags_.keep_partitions) CAIRN_RETURN_IF_ERROR(CheckKeyIsInOrder(record));
 
     absl::Status taken = producer_->Produce(
         record, ledger_.Add(source_.position(), source_.text(), source_.partition()));
@@ -273,6 +275,22 @@ class InputLoad {
         "it names partition ", *named, ", but its key belongs to partition ", by_key,
         "; add --keep-partitions to use the field \"partition\", or --ignore-partitions to let the "
         "keys choose"));
+  }
+
+  // An export lists one partition after another, so the older value of a key that has moved can
+  // come last, and compaction would keep that one.
+  absl::Status CheckKeyIsInOrder(const Record& record) {
+    const std::optional<int32_t> named = source_.partition();
+    if (!named || !record.key || record.timestamp_ms == 0) return absl::OkStatus();
+
+    KeyOrigin& last = origins_[std::hash<std::string_view>()(*record.key)];
+    if (last.partition != *named && last.timestamp_ms > record.timestamp_ms) {
+      return absl::FailedPreconditionError(
+          base::StrCat("it would replace a newer record of its key from partition ", last.partition,
+                       "; sort the input by \"timestamp_ms\", and load all of it again"));
+    }
+    last = {*named, record.timestamp_ms};
+    return absl::OkStatus();
   }
 
   // `cairn consume` omits the partition for a topic that has only one.
@@ -315,6 +333,11 @@ class InputLoad {
   std::vector<Header> headers_;
   std::optional<RecordEncoder> encoder_;
   bool needs_keys_ = false;
+  struct KeyOrigin {
+    int32_t partition = 0;
+    int64_t timestamp_ms = INT64_MIN;
+  };
+  absl::flat_hash_map<size_t, KeyOrigin> origins_;  // of each key's last line, by its hash
   uint64_t taken_lines_;  // up to the last one that the producer has taken
   uint64_t bytes_ = 0;
   Tally tally_;

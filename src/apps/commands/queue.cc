@@ -55,6 +55,7 @@ QueueJson JsonOfQueue(const GroupInfo& info) {
 
 absl::Status CreateQueue(GroupAdmin& admin, const QueueFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const GroupChanges changes, ReadGroupChanges(flags));
+  CAIRN_RETURN_IF_ERROR(CheckNoLetterIsLeft(admin, flags));
   std::map<std::string, std::string> settings;
   for (const auto& [name, value] : changes) settings[name] = value.value_or("");
   std::vector<std::string> topics = flags.topics;
@@ -183,10 +184,17 @@ absl::Status RedriveQueue(GroupAdmin& admin, const QueueFlags& flags) {
   CAIRN_RETURN_IF_ERROR(result.status());
 
   CommandResult outcome;
-  const std::string shortfall =
+  std::string shortfall =
       base::StrCat("cannot return ", JobCountText(result->skipped),
                    "; a later redrive tries the same letters again, unless --since excludes them");
   if (result->skipped > 0 && !redrive.dry_run) outcome.AddMissing(shortfall);
+  CAIRN_ASSIGN_OR_RETURN(const GroupInfo queue, admin.DescribeGroup(flags.group));
+  if (!queue.dead_letter_error.empty()) {
+    const std::string blocked =
+        "failed jobs need their dead letters first: " + OneLine(queue.dead_letter_error);
+    shortfall = outcome.is_complete() ? blocked : base::StrCat(shortfall, ". Other ", blocked);
+    outcome.AddMissing(blocked);
+  }
 
   QueueJson json = {{"group", flags.group},
                     {"dry_run", redrive.dry_run},

@@ -10,6 +10,7 @@
 #include <set>
 
 #include "apps/access/remaining_access.h"
+#include "apps/admin/added_partitions.h"
 #include "apps/command.h"
 #include "apps/output/command_result.h"
 #include "apps/output/interactive.h"
@@ -50,6 +51,7 @@ struct StateFlags {
   bool deletes_topics = false;
   bool resets_offsets = false;
   bool trusts_offsets = false;
+  bool moves_keys = false;
   bool yes = false;
 
   state::Sections Select(state::Sections sections) const {
@@ -212,6 +214,18 @@ state::Sections PrunedSections(const StateFlags& flags, state::Sections sections
   return sections;
 }
 
+absl::Status CheckAddedPartitions(const std::shared_ptr<Client>& client,
+                                  const state::ClusterState& current,
+                                  const state::ClusterState& wanted) {
+  if (!current.topics || !wanted.topics) return absl::OkStatus();
+  for (const auto& [name, topic] : *wanted.topics) {
+    const auto old = current.topics->find(name);
+    if (old == current.topics->end() || topic.partitions <= old->second.partitions) continue;
+    CAIRN_RETURN_IF_ERROR(CheckKeysMayMove(client, name, topic.partitions));
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<state::Plan> PlanForApply(const std::shared_ptr<Client>& client,
                                          const StateFlags& flags, state::Document document) {
   const state::Sections sections = flags.Select(SectionsOf(document.state));
@@ -230,6 +244,9 @@ absl::StatusOr<state::Plan> PlanForApply(const std::shared_ptr<Client>& client,
     return InvalidStateFile(flags, status.message());
   if (const absl::Status status = CheckBareNumbers(current.state, document); !status.ok())
     return InvalidStateFile(flags, status.message());
+  if (!flags.moves_keys) {
+    CAIRN_RETURN_IF_ERROR(CheckAddedPartitions(client, current.state, document.state));
+  }
 
   CAIRN_ASSIGN_OR_RETURN(auto options, OptionsForApply(client, flags, document.state));
   CAIRN_ASSIGN_OR_RETURN(const TargetTopics targets,
@@ -368,6 +385,8 @@ void AddApplyCommand(CLI::App& app, Chosen& chosen) {
                     "others or theirs have expired");
   command->add_flag("--trust-offsets", flags->trusts_offsets,
                     "Set offsets on topics that have the exported records under another topic ID");
+  command->add_flag("--move-keys", flags->moves_keys,
+                    "Add partitions to compacted topics, although keys keep their old values");
   AddYesFlag(*command, flags->yes);
   FinishStateCommand(*command, chosen, flags, ApplyStateFile);
 }

@@ -68,6 +68,9 @@ absl::Status MayStop(Admin& admin, const StopNodeFlags& flags) {
   const int32_t node = found.id;
   if (flags.lease_ms == 0) CAIRN_RETURN_IF_ERROR(admin.LeaseStop(node, 0));
   CAIRN_ASSIGN_OR_RETURN(const ClusterInfo cluster, admin.DescribeCluster());
+  if (!std::ranges::contains(cluster.nodes, node, &NodeInfo::id)) {
+    return absl::NotFoundError(base::StrCat("the cluster has no node ", node));
+  }
   cluster::StopCheck check = CheckStopOf(cluster, node);
   for (std::string& error : FindRestartErrors(admin, cluster, node)) {
     check.reasons.push_back(std::move(error));

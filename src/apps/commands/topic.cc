@@ -6,6 +6,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "apps/admin/added_partitions.h"
 #include "apps/admin/node_names.h"
 #include "apps/admin_command.h"
 #include "apps/cluster_json.h"
@@ -37,6 +38,7 @@ struct TopicFlags {
   std::optional<int32_t> partition_count = {};     // of alter
   std::vector<int32_t> partitions = {};            // of delete-records
   std::string before = {};                         // of delete-records
+  bool moves_keys = false;
   bool yes = false;
   bool dry_run = false;
 };
@@ -371,6 +373,10 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
       *topic, chosen, "alter", "Change a topic's settings",
       [](Admin& admin, const TopicFlags& flags) -> absl::Status {
         CAIRN_RETURN_IF_ERROR(CheckLeaderRacks(admin, flags));
+        if (flags.partition_count && !flags.moves_keys) {
+          CAIRN_ASSIGN_OR_RETURN(const auto client, Connect(flags.client));
+          CAIRN_RETURN_IF_ERROR(CheckKeysMayMove(client, flags.topic.name, *flags.partition_count));
+        }
         const auto altered = admin.AlterTopic(flags.topic.name, flags.topic.settings,
                                               flags.replication_factor, flags.partition_count);
         return PrintOr(flags.replication_factor ? WarnOfTwoReplicas(altered) : altered,
@@ -386,6 +392,10 @@ void AddTopicCommand(CLI::App& app, Chosen& chosen) {
             "different partitions")
       ->type_name("N")
       ->check(CLI::Range(2, 10'000));
+  alter
+      ->add_flag("--move-keys", alter_flags->moves_keys,
+                 "Add partitions to a compacted topic, although keys keep their old values")
+      ->needs("--partitions");
   AddSettings(*alter, alter_flags->topic.settings);
   alter
       ->add_option("--delete-config", alter_flags->topic.settings.use_default,

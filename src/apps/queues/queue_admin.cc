@@ -81,7 +81,9 @@ absl::Status SetGroup(const std::shared_ptr<Client>& client, const GroupSetFlags
   CAIRN_ASSIGN_OR_RETURN(const GroupChanges changes, ReadGroupChanges(flags));
   Admin admin(client);
   CAIRN_RETURN_IF_ERROR(CheckQueueTopics(admin, changes));
-  CAIRN_RETURN_IF_ERROR(GroupAdmin(client).Configure(flags.group, changes));
+  GroupAdmin groups(client);
+  CAIRN_RETURN_IF_ERROR(CheckNoLetterIsLeft(groups, flags));
+  CAIRN_RETURN_IF_ERROR(groups.Configure(flags.group, changes));
   const bool prints_json = flags.client.output == OutputFormat::kJson;
   nlohmann::ordered_json json = {{"group", flags.group}};
   for (const auto& [name, value] : changes) {
@@ -134,6 +136,37 @@ void AddSettingFlags(CLI::App& command, GroupSetFlags& flags) {
       .add_flag("--discard-failed", flags.discards_failed,
                 "Discard failed jobs, and only count them")
       ->excludes("--dead-letters");
+  command
+      .add_flag("--leave-letters", flags.leaves_letters,
+                "Change the dead-letter topic although the previous one has jobs to redrive")
+      ->needs("--dead-letters");
+}
+
+absl::Status CheckNoLetterIsLeft(GroupAdmin& admin, const GroupSetFlags& flags) {
+  if (!flags.dead_letters || flags.leaves_letters) return absl::OkStatus();
+  const absl::StatusOr<GroupInfo> queue = admin.DescribeGroup(flags.group);
+  // Settings can be changed without the permission to describe, and the letters are not deleted.
+  if (absl::IsNotFound(queue.status()) || absl::IsPermissionDenied(queue.status())) {
+    return absl::OkStatus();
+  }
+  CAIRN_RETURN_IF_ERROR(queue.status());
+  const auto present = queue->settings.find(std::string(cluster::kDeadLetterTopic.name));
+  if (!queue->is_queue || present == queue->settings.end() || present->second.empty() ||
+      present->second == *flags.dead_letters) {
+    return absl::OkStatus();
+  }
+
+  const auto left = admin.Redrive({.group = flags.group, .max_jobs = 1, .dry_run = true});
+  // The topic is missing, or cannot be redriven from.
+  if (absl::IsFailedPrecondition(left.status())) return absl::OkStatus();
+  if (left.ok() && left->jobs == 0) return absl::OkStatus();
+  const std::string cause =
+      left.ok() ? " has failed jobs"
+                : base::StrCat(" may have failed jobs (", left.status().message(), ")");
+  return absl::FailedPreconditionError(
+      base::StrCat(present->second, cause,
+                   ", which a redrive would no longer find; run `cairn queue redrive` first, or "
+                   "add --leave-letters"));
 }
 
 GroupInfo::Jobs TotalJobs(const GroupInfo& info) {

@@ -23,6 +23,7 @@ struct GroupSetFlags {
   std::optional<int32_t> retry_delay_ms;
   std::optional<std::string> dead_letters;
   bool discards_failed = false;
+  bool leaves_letters = false;
   std::vector<std::string> configs;
   std::vector<std::string> defaults;
 };
@@ -30,6 +31,8 @@ struct GroupSetFlags {
 void AddSettingFlags(CLI::App& command, GroupSetFlags& flags);
 // Errors: INVALID_ARGUMENT.
 absl::StatusOr<GroupChanges> ReadGroupChanges(const GroupSetFlags& flags);
+// Errors: FAILED_PRECONDITION if the flags replace a dead-letter topic that has jobs to redrive.
+absl::Status CheckNoLetterIsLeft(GroupAdmin& admin, const GroupSetFlags& flags);
 void AddGroupSetCommand(CLI::App& group, Chosen& chosen);
 
 // The sums of all partitions.

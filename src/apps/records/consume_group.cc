@@ -74,9 +74,10 @@ absl::Status ConsumeInGroup(const ConsumeFlags& flags) {
       const absl::StatusOr<bool> is_printed =
           topics.find(record.topic)
               ->second.Append(record, record.partition, record.partition, out.text());
-      // This record is not done, so it is not committed.
+      // This record is not done, so only the earlier ones are committed.
       if (!is_printed.ok()) {
         CAIRN_RETURN_IF_ERROR(out.Flush());
+        CAIRN_RETURN_IF_ERROR(consumer->Close());
         return is_printed.status();
       }
       if (*is_printed) ++printed;

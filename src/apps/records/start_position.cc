@@ -61,8 +61,7 @@ std::string UnixTimeAdvice(uint64_t number) {
 
 absl::Status CheckIsNotInFuture(std::string_view flag, const StartPosition& position,
                                 absl::Time now) {
-  // Covers time zones, and tomorrow's date for "up to and including today".
-  constexpr absl::Duration kTolerance = absl::Hours(24);
+  constexpr absl::Duration kTolerance = absl::Minutes(5);  // for clocks that differ
   if (position.at.kind != StartAt::Kind::kTimestamp) return absl::OkStatus();
   const absl::Time time = absl::FromUnixMillis(position.at.value);
   if (time <= now + kTolerance) return absl::OkStatus();

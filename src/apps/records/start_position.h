@@ -26,8 +26,8 @@ struct StartPosition {
 absl::StatusOr<StartPosition> ParseStartAt(std::string_view flag, std::string_view text,
                                            absl::Time now, absl::TimeZone zone);
 
-// For a command that deletes or skips the records before `position`, where a mistyped year would
-// affect all of them. Errors: INVALID_ARGUMENT for a time more than a day after `now`.
+// For a command that deletes or skips the records before `position`, where a mistyped time would
+// affect all of them. Errors: INVALID_ARGUMENT for a time more than five minutes after `now`.
 absl::Status CheckIsNotInFuture(std::string_view flag, const StartPosition& position,
                                 absl::Time now);
 

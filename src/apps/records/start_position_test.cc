@@ -56,10 +56,10 @@ TEST_F(StartPositionTest, ATimeWithoutAZoneIsThatOfTheMachineAndIsTold) {
 
 TEST_F(StartPositionTest, RejectsAnAmbiguousAgeAndATimeInTheFuture) {
   EXPECT_FALSE(Parse("1.000h").ok());
-  for (const char* text : {"2062-11-22", "1795341600000000ms"}) {
+  for (const char* text : {"2062-11-22", "2026-11-23", "1795341600000000ms"}) {
     EXPECT_THAT(CheckIsNotInFuture("--to", *Parse(text), now_).ToString(), HasSubstr("future"));
   }
-  for (const char* text : {"2026-11-23", "1h", "latest", "1795341600000000"}) {
+  for (const char* text : {"2026-11-22", "1h", "latest", "1795341600000000"}) {
     EXPECT_EQ(CheckIsNotInFuture("--to", *Parse(text), now_), absl::OkStatus()) << text;
   }
 }

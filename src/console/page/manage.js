@@ -107,7 +107,9 @@ function withoutUnit([name, text]) {
   if (Object.hasOwn(kind.units, unit)) return [name, String(BigInt(digits) * BigInt(kind.units[unit]))];
 
   const deletes = /retention\.(ms|bytes)$/.test(name) || (name === "min.compaction.lag.ms" && Number(digits) > 0);
-  if (unit !== "" || (deletes && Number(digits) < kind.leastBare))
+  const number = Number(digits);
+  const isDaysInSeconds = number % 86_400 === 0 && number <= 3653 * 86_400 && number % 3_600_000 !== 0;
+  if (unit !== "" || (deletes && (number < kind.leastBare || (kind.ending === ".ms" && isDaysInSeconds))))
     throw new Error(`${name}=${text} needs one of these units: ${Object.keys(kind.units).join(", ")}.`);
   return [name, text];
 }

@@ -21,7 +21,7 @@ const kOffered = 20; // topics
 /**
  * @typedef {Record<string, string>} Place what the address bar holds; see place.js
  * @typedef {{place: Place, at?: string, ends?: string, done: boolean, scanned: number, found: number, left: number,
- * failed: boolean, hasSkipped?: boolean}} Search
+ * failed: boolean, hasSkipped?: boolean, follows?: boolean}} Search
  */
 
 const form = formById("find-form");
@@ -130,6 +130,8 @@ async function step(state, parameters, signal) {
     },
     signal,
   );
+  // A follower gets the records behind an open transaction in a later round.
+  const isHeldBack = answer.note !== undefined && answer.errors.length === 0 && !state.follows;
   Object.assign(state, {
     at: answer.at,
     done: answer.done,
@@ -137,9 +139,10 @@ async function step(state, parameters, signal) {
     ends: answer.ends,
     scanned: state.scanned + answer.scanned,
     found: state.found + answer.records.length,
-    failed: state.failed || answer.errors.length > 0,
-    hasSkipped: state.hasSkipped || answer.note !== undefined,
+    failed: state.failed || answer.errors.length > 0 || isHeldBack,
+    hasSkipped: state.hasSkipped || (answer.note !== undefined && answer.errors.length > 0),
   });
+  if (isHeldBack) showError({ reason: "Open transaction", message: answer.note });
   const [error, ...others] = answer.errors;
   if (error !== undefined) {
     showError({
@@ -297,7 +300,7 @@ async function follow() {
       const first = next.size === 0;
       await addNewPartitions(signal);
       state.at = [...next].map((position) => position.join(":")).join(",");
-      state.failed = false;
+      Object.assign(state, { failed: false, follows: true });
       const records = await step(state, first ? { limit: kPage } : { order: "oldest", limit: kMostPerRequest }, signal);
       for (const [partition, offset] of [...positionsOf(state.ends), ...(first ? [] : positionsOf(state.at))])
         next.set(partition, offset);

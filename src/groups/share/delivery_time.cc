@@ -4,7 +4,6 @@
 #include <cmath>
 #include <string>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/time/time.h"
 #include "base/strings.h"
@@ -14,9 +13,9 @@ namespace {
 
 // This is far beyond the longest delay, and small enough for sums.
 constexpr double kLatestDeliveryMs = 0x1p61;
-// A time since 2001 has at least 10 digits as seconds, and 13 as milliseconds. Other numbers are
-// more likely a delay or a date than a time in the last century.
-constexpr double kFirstUnixSeconds = 1e9;
+// Earlier times are more likely a delay, a date or a wrong unit. Seconds begin in June 2025,
+// because delays of up to 20 days in milliseconds lie below. Milliseconds begin in 2001.
+constexpr double kFirstUnixSeconds = 1.75e9;
 constexpr double kEndOfUnixSeconds = 1e10;
 constexpr double kFirstUnixMs = 1e12;
 // Bounds the work for a header that is no time.
@@ -29,7 +28,7 @@ std::optional<double> ReadUnixTime(std::string_view text) {
   if (!is_decimal || !absl::SimpleAtod(base::AbslView(text), &time)) return std::nullopt;
 
   if (time >= kFirstUnixSeconds && time < kEndOfUnixSeconds) return time * 1000;
-  if (time <= 0 || time >= kFirstUnixMs) return time;
+  if (time == 0 || time == -1 || time >= kFirstUnixMs) return time;
   return std::nullopt;
 }
 
@@ -37,7 +36,8 @@ std::optional<double> ReadRfc3339(std::string text) {
   // The RFC allows a space between the date and the time.
   constexpr size_t kDateBytes = 10;
   if (text.size() <= kDateBytes) return std::nullopt;
-  if (!absl::ascii_isdigit(static_cast<unsigned char>(text.front()))) return std::nullopt;
+  constexpr size_t kYearDigits = 4;
+  if (text.find_first_not_of("0123456789") != kYearDigits) return std::nullopt;
   if (text[kDateBytes] == ' ') text[kDateBytes] = 'T';
 
   // Java adds the name of a zone after its offset, and omits the seconds of a whole minute.
@@ -48,7 +48,10 @@ std::optional<double> ReadRfc3339(std::string text) {
   if (!is_time) return std::nullopt;
 
   const absl::Duration since = absl::Ceil(time - absl::UnixEpoch(), absl::Milliseconds(1));
-  return static_cast<double>(absl::ToInt64Milliseconds(since));
+  const auto time_ms = static_cast<double>(absl::ToInt64Milliseconds(since));
+  // The zero times of Go and of Unix mean no delay.
+  if (time_ms > 0 && time_ms < kFirstUnixMs) return std::nullopt;
+  return time_ms;
 }
 
 }  // namespace

@@ -24,13 +24,15 @@ TEST(DeliveryTimeTest, IsNeverEarly) {
   EXPECT_EQ(ParseDeliveryTime("2026-11-22T10:00:00.000001Z"), kExampleMs + 1);
   EXPECT_GT(ParseDeliveryTime("99999999999999999999999"), kExampleMs + kMaxScheduleMs);
   EXPECT_EQ(ParseDeliveryTime("1795341600.5"), kExampleMs + 500);
-  EXPECT_EQ(ParseDeliveryTime("-5"), 0);
+  EXPECT_EQ(ParseDeliveryTime("-1"), 0);
+  EXPECT_EQ(ParseDeliveryTime("0001-01-01T00:00:00Z"), 0);
 }
 
 TEST(DeliveryTimeTest, GuessesNoTimeZoneOrUnit) {
   for (const char* text :
        {"", "soon", "nan", "inf", "0x10", "1h", "2026-11-22", "2026-11-22T10:00:00",
-        "2026-11-22T10:00[UTC]", "infinite-future", "3600", "20261122", "202611221000"}) {
+        "2026-11-22T10:00[UTC]", "infinite-future", "3600", "20261122", "202611221000",
+        "1209600000", "-1294967296", "1970-01-21T19:55:31.000Z", "27-01-12T05:29:21Z"}) {
     EXPECT_EQ(ParseDeliveryTime(text), std::nullopt) << text;
   }
 }

@@ -32,7 +32,7 @@ std::optional<LongestWait> WaitOf(const OpenedBatch& batch, size_t index) {
   std::optional<int64_t> time_ms = 0;
   const log::RecordView record = batch.Parse(index).value_or(log::RecordView());
   for (const log::HeaderView& header : record.headers) {
-    if (header.name != kDeliverAtHeader) continue;
+    if (header.name != kDeliverAtHeader && header.name != kCapitalDeliverAtHeader) continue;
     time_ms = header.value ? ParseDeliveryTime(*header.value) : 0;
   }
 

@@ -99,8 +99,9 @@ absl::Status JobReader::Open(const log::Entry& entry) {
   batch->entry = entry;
   CAIRN_ASSIGN_OR_RETURN(const std::string_view plain,
                          log::UncompressedRecords(batch->entry, batch->scratch));
-  batch->may_have_delays = memmem(plain.data(), plain.size(), kDeliverAtHeader.data(),
-                                  kDeliverAtHeader.size()) != nullptr;
+  constexpr std::string_view kInBothNames = "eliver-";
+  batch->may_have_delays =
+      memmem(plain.data(), plain.size(), kInBothNames.data(), kInBothNames.size()) != nullptr;
 
   batch->records.reserve(entry.header.records_left());
   log::RecordsReader reader(plain, entry.header.base_timestamp_ms);

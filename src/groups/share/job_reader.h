@@ -54,7 +54,7 @@ struct OpenedBatch {
   log::Entry entry;
   std::string scratch;
   std::vector<Record> records;
-  bool may_have_delays = false;  // kDeliverAtHeader occurs in its bytes.
+  bool may_have_delays = false;  // A part of kDeliverAtHeader occurs in its bytes.
 
   // The view borrows from the batch. Errors: DATA_LOSS.
   absl::StatusOr<log::RecordView> Parse(size_t index) const;
@@ -62,6 +62,8 @@ struct OpenedBatch {
 
 // ParseDeliveryTime reads its value.
 inline constexpr std::string_view kDeliverAtHeader = "cairn-deliver-at";
+// Go's packages for HTTP and MIME write the name like this.
+inline constexpr std::string_view kCapitalDeliverAtHeader = "Cairn-Deliver-At";
 
 class JobReader : public std::enable_shared_from_this<JobReader> {
  public:

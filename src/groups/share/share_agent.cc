@@ -40,8 +40,9 @@ void ShareAgent::RefreshSettings() {
       cluster::WithQueueDefaults(cluster::SettingsOfGroup(view->metadata.group_settings, group_));
   is_managed_ = Has(view->metadata, cluster::feature::kManagedQueues);
   fails_by_time_ = Has(view->metadata, cluster::feature::kTimeFailures);
-  copies_failed_ = !TextOf(settings, cluster::kDeadLetterTopic).empty() &&
-                   TextOf(settings, cluster::kDeadLetterCopies) == "true";
+  const bool has_letters = !TextOf(settings, cluster::kDeadLetterTopic).empty();
+  copies_failed_ = has_letters && TextOf(settings, cluster::kDeadLetterCopies) == "true";
+  awaits_letters_ = !has_letters && cluster::DiscardsOf(settings) != cluster::Discards::kAll;
   isolation_ =
       IsSet(settings, cluster::kShareIsolation) ? TextOf(settings, cluster::kShareIsolation) : "";
   lock_ms_ = ValueOf(settings, cluster::kShareLockDuration);

@@ -134,9 +134,10 @@ class ShareAgent {
   int64_t settings_version_ = -1;
   std::string isolation_;  // It is empty if the setting is not set.
   int32_t lock_ms_ = 0;
-  bool is_managed_ = false;     // Every node has feature::kManagedQueues.
-  bool fails_by_time_ = false;  // Every node has feature::kTimeFailures.
-  bool copies_failed_ = false;  // A failed job is kept in a dead letter.
+  bool is_managed_ = false;      // Every node has feature::kManagedQueues.
+  bool fails_by_time_ = false;   // Every node has feature::kTimeFailures.
+  bool copies_failed_ = false;   // A failed job is kept in a dead letter.
+  bool awaits_letters_ = false;  // It may get one later.
 
   // The next exchange sends these.
   std::deque<Note> notes_;

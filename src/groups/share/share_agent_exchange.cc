@@ -291,7 +291,9 @@ void ShareAgent::Read(const Flight::Step& step, std::vector<ShareGrant> grants, 
   }
 
   // Without a copy in a dead letter, failing would not save a job from retention.
-  const auto view = copies_failed_ ? node_.metadata() : nullptr;
+  // A native worker's first fetch precedes the dead-letter topic.
+  const bool may_save = copies_failed_ || (awaits_letters_ && request.asked.session == 0);
+  const auto view = may_save ? node_.metadata() : nullptr;
   for (ShareGrant& grant : wanted.grants) {
     grant.partition = step.fetched.at(grant.partition);
     const ShareSource& source = *request.sources[static_cast<size_t>(grant.partition)]->source;

@@ -254,11 +254,6 @@ class ConnectCall final : public ServerCall {
       CAIRN_RETURN_IF_ERROR(MarkNullValues(body, *produce));
       FollowKeysIfOmitted(*produce);
     }
-    using v1::WriteRecordsRequest;
-    if (auto* write =
-            google::protobuf::DynamicCastToGenerated<WriteRecordsRequest>(message.get())) {
-      FollowKeysIfOmitted(*write);
-    }
     using logapi::v1::ConsumeRequest;
     if (auto* consume = google::protobuf::DynamicCastToGenerated<ConsumeRequest>(message.get())) {
       // The conversion to JSON takes over 2 kB for each record, which no pool accounts for.

@@ -132,6 +132,7 @@ std::optional<QueuePlan> PlanDefaultDeadLetters(
     const cluster::Metadata& metadata, const CallReport& report, const std::string& group,
     const std::vector<groups::SharePartition>& partitions) {
   const auto present = cluster::SettingsOfGroup(metadata.group_settings, group);
+  // A fetch enables no copies in a topic that another user may have named in order to read them.
   if (IsSet(present, cluster::kDeadLetterTopic) || IsSet(present, cluster::kQueueDiscards)) {
     return std::nullopt;
   }
@@ -156,6 +157,7 @@ std::optional<QueuePlan> PlanDefaultDeadLetters(
   }
 
   plan.change.settings[std::string(cluster::kDeadLetterTopic.name)] = plan.dead_letters;
+  plan.change.settings[std::string(cluster::kQueueDiscards.name)] = "false";
   if (!IsSet(present, cluster::kDeadLetterCopies)) {
     plan.change.settings[std::string(cluster::kDeadLetterCopies.name)] = "true";
   }

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "cluster/plan/settings/share_settings.h"
 #include "rpc/message_codec.h"
 #include "rpc/queues/queue_codec.h"
 #include "rpc/queues/queue_control.h"
@@ -59,7 +60,14 @@ class QueueCall final : public CallEvents {
   ~QueueCall() = default;
 
   cluster::GroupSettings SettingsOf(const std::string& group) const {
-    return cluster::SettingsOfGroup(context_.node.metadata()->metadata.group_settings, group);
+    const auto view = context_.node.metadata();
+    auto settings = cluster::SettingsOfGroup(view->metadata.group_settings, group);
+    // A coordinator of 0.8 discards the failed jobs of every undeclared queue.
+    if (!Has(view->metadata, cluster::feature::kTimeFailures) &&
+        !IsSet(settings, cluster::kQueueTopics)) {
+      settings[std::string(cluster::kQueueDiscards.name)] = "true";
+    }
+    return settings;
   }
 
   void OnResult(groups::ShareResult result) {

@@ -141,7 +141,8 @@ absl::StatusOr<std::vector<TransactionAppend>> ReadAppends(const ServiceContext&
     CAIRN_RETURN_IF_ERROR(report.Check(operations::kProduce, {.name = batch.topic()}));
     CAIRN_RETURN_IF_ERROR(
         operations::AuthorizeAppend(context.node, report, {.topic = batch.topic()}));
-    CAIRN_ASSIGN_OR_RETURN(const PartitionId partition, PartitionOf(context, batch));
+    CAIRN_RETURN_IF_ERROR(CheckOmittedPartition(context, batch));
+    const PartitionId partition(batch.partition());
     CAIRN_RETURN_IF_ERROR(context.broker.FindPartition(batch.topic(), partition).status());
     const cluster::Topic* const topic = view->metadata.FindTopic(batch.topic());
     const auto number = static_cast<size_t>(partition.value());

@@ -27,8 +27,8 @@ absl::Status CheckSettingsIfInUse(const Metadata& metadata, const std::string& t
     if (TextOf(of_group, kDeadLetterTopic) != topic) continue;
     return absl::InvalidArgumentError(base::StrCat(
         topic, " is the dead-letter topic of a queue, and ", suitable.message(),
-        "; to use it otherwise, first give that queue another one with `cairn queue set "
-        "--dead-letters`"));
+        "; to use it otherwise, first redrive its jobs, and give that queue another one with "
+        "`cairn queue set --dead-letters`"));
   }
   return absl::OkStatus();
 }

@@ -203,9 +203,7 @@ GroupSettings VisibleSettings(GroupSettings settings) {
 Discards DiscardsOf(const GroupSettings& settings) {
   if (!TextOf(settings, kDeadLetterTopic).empty()) return Discards::kNone;
   if (TextOf(settings, kQueueDiscards) == "true") return Discards::kAll;
-  const bool has_chosen =
-      IsSet(settings, kQueueDiscards) || !TextOf(settings, kQueueTopics).empty();
-  return has_chosen ? Discards::kNone : Discards::kOfKafkaWorkers;
+  return KeepsJobsByDefault(settings) ? Discards::kNone : Discards::kOfKafkaWorkers;
 }
 
 absl::Status CheckQueueReads(const GroupSettings& settings, std::string_view topic) {

@@ -89,9 +89,13 @@ GroupSettings VisibleSettings(GroupSettings settings);
 // The failed jobs that a queue drops instead of keeping them.
 enum class Discards : uint8_t { kNone, kOfKafkaWorkers, kAll };
 Discards DiscardsOf(const GroupSettings& settings);
-// True for a declared queue with a dead-letter topic that does not say whether it copies jobs.
+// False for a share group that has only Kafka's settings for failed jobs, and so Kafka's defaults.
+inline bool KeepsJobsByDefault(const GroupSettings& settings) {
+  return !TextOf(settings, kQueueTopics).empty() || IsSet(settings, kQueueDiscards);
+}
+// True for such a queue with a dead-letter topic that does not say whether it copies jobs.
 inline bool LacksCopySetting(const GroupSettings& settings) {
-  return !TextOf(settings, kQueueTopics).empty() && !TextOf(settings, kDeadLetterTopic).empty() &&
+  return KeepsJobsByDefault(settings) && !TextOf(settings, kDeadLetterTopic).empty() &&
          !IsSet(settings, kDeadLetterCopies);
 }
 // Whether workers may take jobs from the topic. Errors: FAILED_PRECONDITION with the reason.
