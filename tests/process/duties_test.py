@@ -120,8 +120,9 @@ class LeftoversTest(unittest.TestCase):
 
     def test_a_directory_that_cannot_be_checked_whole_is_not_called_intact(self):
         self.node.stop()
-        identity = self.node.data / "cairn.json"
-        identity.write_text(identity.read_text().replace("level-9", "level-99"))
+        raft = self.node.data / "raft"
+        raft.rename(raft.with_name("moved"))
+        raft.touch()
         for path, cause in ((self.node.data, "cannot check for missing"), (self.node.data.parent, "a data directory")):
             done = subprocess.run([CAIRN, "log", "verify", path], capture_output=True, text=True, check=False)
             self.assertEqual((done.returncode, done.stdout), (1, ""))

@@ -134,7 +134,7 @@ class ClusterTest(LabCase):
         cairn.fails("produce", "_schemas", "--jsonl", stdin='{"key":"x"}', saying="stores the schema registry")
         for words in (
             ("delete", "--yes"),
-            ("alter", "--partitions", "2"),
+            ("alter", "--partitions", "2", "--move-keys"),
             ("alter", "--config", "cleanup.policy=compact,delete"),
         ):
             cairn.fails("topic", words[0], "_schemas", *words[1:], saying="stores the schema registry")

@@ -10,7 +10,7 @@
 
 namespace cairn::apps {
 
-// Compaction works within a partition, so a key that moves keeps its old value for good.
+// Compaction works within a partition, so a key that moves never loses its old value.
 // Errors: FAILED_PRECONDITION if the topic is compacted, has records, and has fewer partitions than
 // `count`; as ReadLeaderRanges.
 absl::Status CheckKeysMayMove(const std::shared_ptr<Client>& client, const std::string& topic,
