@@ -19,6 +19,9 @@ struct Acl {
   bool deny = false;
 };
 
+// What happens to rules that deny, and to a policy, while the nodes do not enforce them.
+enum class Unenforced : uint8_t { kReject, kStage };
+
 struct AclsInfo {
   std::vector<Acl> acls = {};
   bool in_use = false;                        // by the node that answered

@@ -31,8 +31,9 @@ absl::StatusOr<AccessPolicyInfo> Admin::GetAccessPolicy() {
 
 absl::StatusOr<AccessPolicyInfo> Admin::SetAccessPolicy(const std::string& model,
                                                         const std::string& policy,
-                                                        std::optional<uint64_t> expected_version) {
+                                                        std::optional<uint64_t> expected_version, Unenforced unenforced) {
   v1::SetAccessPolicyRequest request;
+  request.set_stage(unenforced == Unenforced::kStage);
   request.set_model(model);
   request.set_policy(policy);
   if (expected_version) request.set_expected_version(*expected_version);
@@ -102,7 +103,7 @@ absl::StatusOr<AclsInfo> Admin::ListAcls() {
 }
 
 absl::StatusOr<bool> Admin::ChangeAcls(const std::vector<Acl>& add,
-                                       const std::vector<Acl>& remove) {
+                                       const std::vector<Acl>& remove, Unenforced unenforced) {
   const auto write = [](const Acl& from, v1::Acl& to) {
     to.set_resource(from.resource);
     to.set_name(from.name);
@@ -113,6 +114,7 @@ absl::StatusOr<bool> Admin::ChangeAcls(const std::vector<Acl>& add,
     to.set_deny(from.deny);
   };
   v1::ChangeAclsRequest request;
+  request.set_stage(unenforced == Unenforced::kStage);
   for (const Acl& acl : add) write(acl, *request.add_add());
   for (const Acl& acl : remove) write(acl, *request.add_remove());
   CAIRN_ASSIGN_OR_RETURN(const auto response,

@@ -14,7 +14,7 @@ cairn_layer(cluster
        plan/commands/features.cc plan/metadata.cc plan/metadata_codec.cc plan/health/network_faults.cc plan/next_step.cc plan/placement.cc plan/identity/producer_ids.cc
        node/reassignments.cc plan/balance/balance.cc plan/commands/balance_commands.cc plan/balance/balance_model.cc plan/balance/balance_report.cc plan/balance/leader_balance.cc
        loss/gap_recorder.cc loss/gap_writer.cc loss/loss_acceptance.cc loss/loss_acceptance_round.cc loss/loss_archive.cc loss/loss_loader.cc loss/sole_voters.cc
-       plan/recovery/log_histories.cc plan/recovery/loss_plan.cc plan/balance/move.cc plan/balance/node_fitness.cc node/tenants.cc plan/settings/dead_letter_rules.cc plan/settings/group_settings.cc plan/settings/quota.cc plan/commands/tenant_commands.cc
+       plan/recovery/log_histories.cc plan/recovery/loss_plan.cc plan/balance/move.cc plan/balance/node_fitness.cc node/tenants.cc plan/settings/dead_letter_rules.cc plan/settings/security_mode.cc plan/settings/group_settings.cc plan/settings/quota.cc plan/commands/tenant_commands.cc
        plan/reconcile.cc plan/reconcile/reconcile_leaders.cc plan/reconcile/reconcile_nodes.cc plan/reconcile/reconcile_replicas.cc plan/reconcile/wait_list.cc
        plan/balance/disk_space.cc plan/health/partition_totals.cc plan/reconcile/reconcile_quorums.cc plan/commands/recovery_commands.cc plan/recovery/voter_notes.cc
        node/duty_reporter.cc node/first_copies.cc upkeep/group_keeper.cc
@@ -33,7 +33,7 @@ cairn_test(cluster OPTIMIZED
           plan/balance/balance_test.cc plan/commands/balance_commands_test.cc plan/identity/node_argument_test.cc plan/balance/node_fitness_test.cc
           plan/placement_test.cc plan/reconcile_test.cc plan/health/stop_check_test.cc plan/codec/stored_bytes_test.cc plan/commands/user_commands_test.cc
           archive/archive_loader_test.cc plan/health/drain_warnings_test.cc plan/group_report_test.cc plan/health/lost_majority_test.cc
-          plan/settings/dead_letter_rules_test.cc plan/settings/group_settings_test.cc plan/recovery/loss_plan_test.cc plan/health/partition_totals_test.cc plan/commands/recovery_commands_test.cc plan/commands/tenant_commands_test.cc quota/quotas_test.cc
+          plan/settings/dead_letter_rules_test.cc plan/settings/security_mode_test.cc plan/settings/group_settings_test.cc plan/recovery/loss_plan_test.cc plan/health/partition_totals_test.cc plan/commands/recovery_commands_test.cc plan/commands/tenant_commands_test.cc quota/quotas_test.cc
           node/leader_error_test.cc node/received_commits_test.cc
   DEPENDS cairn::env_testing ${CAIRN_RAPIDCHECK})
 if(TARGET cluster_test) # not in a build without tests

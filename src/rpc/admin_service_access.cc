@@ -42,6 +42,11 @@ void AdminService::SetAccessPolicy(UnaryCall* call, const v1::SetAccessPolicyReq
     call->End(std::move(fit));
     return;
   }
+  if (!context_.security.from_cluster && !request->stage()) {
+    return call->End(absl::FailedPreconditionError(
+        "this node does not use the cluster's policy, so it would have no effect; start all nodes "
+        "with acl_from_cluster, or store the policy in advance with `cairn acl set --stage`"));
+  }
   cluster::SetAccessPolicy command{.model = request->model(), .policy = request->policy()};
   if (request->has_expected_version()) command.expected_version = request->expected_version();
   context_.node.commands().Run(std::move(command), call->report().commit_options(),

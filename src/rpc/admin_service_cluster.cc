@@ -246,6 +246,11 @@ void AdminService::AlterCluster(UnaryCall* call, const v1::AlterClusterRequest* 
                                 v1::AlterClusterResponse* response) {
   const auto change = ReadClusterSettings(*request);
   if (!change.ok()) return call->End(change.status());
+  if (const cluster::SecurityMode lowered = LoweredBy(*change); lowered != 0) {
+    const std::string item = "lower security: " + cluster::SecurityText(lowered);
+    absl::Status audited = call->report().guard().Check(operations::kAlterCluster, {.item = item});
+    if (!audited.ok()) return call->End(std::move(audited));
+  }
   // An empty change is committed, too, so that the answer is current.
   context_.node.commands().Run(
       *change, call->report().commit_options(),

@@ -1,6 +1,6 @@
 cairn_layer(server EXCEPTIONS
   COLD audit.cc config_file.cc config_keys.cc cpu_limit.cc descriptors.cc health.cc kafka_gateway.cc leave_cluster.cc gossip_address.cc membership_options.cc
-       local_peers.cc memory_budget.cc memory_limit.cc memory_metrics.cc metric_sources.cc node_options.cc policy_copy.cc port.cc process_events.cc process_tuning.cc
+       local_peers.cc memory_budget.cc memory_limit.cc memory_metrics.cc metric_sources.cc node_options.cc node_security.cc policy_copy.cc port.cc process_events.cc process_tuning.cc
        restart_check.cc revocation_warnings.cc run_server.cc secure_dialer.cc security_files.cc self_report.cc server.cc server_archive.cc
        server_config.cc server_groups.cc server_logins.cc server_node.cc server_schemas.cc server_services.cc server_tokens.cc service_manager.cc stop_endpoint.cc super_user_list.cc
   DEPENDS cairn::console cairn::monitoring cairn::rpc cairn::kafka_rpc cairn::http2 cairn::http cairn::oidc cairn::otel cairn::schemas cairn::state yaml-cpp)

@@ -331,7 +331,8 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
     {"peer_tls_crl_file", "FILE", "Certificate revocation lists (CRLs) of the corresponding CAs",
      SetFile<&C::peer_tls, &F::revocations>, ShowFile<&C::peer_tls, &F::revocations>},
     {"peer_names", "NAME,...",
-     "Names allowed in node certificates; * matches one DNS label (default: any name)",
+     "Names allowed in node certificates; * matches one DNS label (default: any name). Required if "
+     "clients and nodes share a CA that cairn has not created",
      SetList<&C::peer_names>, ShowList<&C::peer_names>},
     {"passwords", "",
      "Allow password authentication as an alternative to client certificates: SASL for Kafka "
@@ -363,6 +364,10 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
     {"acl_from_cluster", "",
      "Use the cluster-wide policy set by `cairn acl set`. The local files apply until one is set",
      SetBool<&C::acl_from_cluster>, ShowBool<&C::acl_from_cluster>},
+    {"ignore_security_mode", "",
+     "Start although the cluster requires more security, to recover when no administrator can log "
+     "in. This node then gives its clients the access of its own settings",
+     SetBool<&C::ignore_security_mode>, ShowBool<&C::ignore_security_mode>},
     {"audit_log", "FILE",
      "Write authorization decisions to this file as JSON lines; SIGHUP reopens it", SetAuditLog,
      ShowAuditLog},

@@ -4,6 +4,7 @@
 
 #include "env/host_port.h"
 #include "server/local_peers.h"
+#include "server/node_security.h"
 
 namespace cairn::server {
 namespace {
@@ -37,6 +38,8 @@ cluster::NodeOptions NodeOptionsFor(const ServerConfig& config, const MemoryBudg
   node.compaction = {.memory_bytes = memory.compaction,
                      .bytes_per_second = uint64_t{config.compaction_rate_mib} << 20};
   node.super_users = security::SuperUsers(config.super_users);
+  node.security = SecurityModeOf(config);
+  node.ignores_security_mode = config.ignore_security_mode;
   node.response_bytes = memory.responses;
   node.forwarded_bytes = memory.forwarded_reads;
   broker::BrokerOptions& options = node.broker;

@@ -22,6 +22,7 @@
 #include "env/text_file.h"
 #include "security/tls/revoked_serials.h"
 #include "server/membership_options.h"
+#include "server/node_security.h"
 
 namespace cairn::server {
 namespace {
@@ -118,6 +119,9 @@ absl::StatusOr<ServerConfig> RestartCheck::ReadNextConfig() const {
 
 absl::Status RestartCheck::Check() {
   CAIRN_ASSIGN_OR_RETURN(const ServerConfig next, ReadNextConfig());
+  // With ignore_security_mode it would start, but that must not look like a healthy cluster.
+  CAIRN_RETURN_IF_ERROR(
+      cluster::CheckSecurity(dependencies_.cluster_settings(), SecurityModeOf(next)));
   CAIRN_RETURN_IF_ERROR(cluster::ReadKeyring(*dependencies_.fs, KeyringFileOf(next)).status());
   CAIRN_RETURN_IF_ERROR(
       CheckNewLocations(*dependencies_.fs, *dependencies_.executor, *dependencies_.running, next));

@@ -38,6 +38,7 @@ class RestartCheck {
     std::string bound_address;
     // Shows a line to operators until the result is destroyed.
     std::function<std::shared_ptr<const void>(std::string line)> add_finding;
+    std::function<cluster::ClusterSettings()> cluster_settings;
   };
   explicit RestartCheck(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 

@@ -36,7 +36,7 @@ class SecureFixture : public ServerFixture {
  protected:
   SecureFixture()
       : authority_(
-            security::MakeAuthority("test", now_s_ - 2 * kDayS, now_s_ + 90 * kDayS).value()) {
+            security::MakeAuthority("cairn test CA", now_s_ - 2 * kDayS, now_s_ + 90 * kDayS).value()) {
     Write("ca.pem", authority_.certificate);
     node_ = Issue(NodeRequest("node-1"));
     Write("model.conf", kTestModel);

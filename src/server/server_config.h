@@ -51,6 +51,7 @@ struct ServerConfig {
   int64_t election_timeout_ms = consensus::RaftTimeouts{}.election_ms;
   int64_t heartbeat_ms = consensus::RaftTimeouts{}.heartbeat_ms;
   bool insecure = false;  // listen beyond loopback without TLS
+  bool ignore_security_mode = false;  // run with less security than the cluster requires
 
   // PEM files; "" for none.
   security::TlsFiles server_tls;  // for clients, with the authority of their certificates

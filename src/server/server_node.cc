@@ -12,6 +12,7 @@
 #include "server/local_peers.h"
 #include "server/membership_options.h"
 #include "server/node_options.h"
+#include "server/node_security.h"
 #include "server/secure_dialer.h"
 #include "server/server_impl.h"
 
@@ -118,6 +119,7 @@ absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> m
   }
   cluster::NodeOptions node = NodeOptionsFor(config_, memory_, Description());
   node.description.gossip_address = membership->address();
+  node.as_new_node = CheckNewNode(config_, security_->tls_in_use());
   constexpr uint64_t kMinRingBytes = 4 << 20;
   node.broker.journal_bytes =
       config_.journal_bytes == 0
@@ -157,6 +159,9 @@ absl::Status Server::Impl::OpenNode(std::shared_ptr<cluster::GossipMembership> m
   };
   dependencies.logs_decisions = [this] {
     return logger_.Enabled(monitoring::LogModule::kCluster, monitoring::LogLevel::kDebug);
+  };
+  dependencies.check_admission = [this] {
+    return CheckAdmission(config_, security_->tls_in_use());
   };
   dependencies.membership = std::move(membership);
   dependencies.answer_inquiry = [this](cluster::Inquiry inquiry, cluster::InquiryDone done) {
@@ -201,7 +206,8 @@ void Server::Impl::StartRestartCheck() {
       .security = security_.get(),
       .reread = reread_,
       .bound_address = address_,
-      .add_finding = std::bind_front(&cluster::Tenants::AddFinding, &node_->tenants())});
+      .add_finding = std::bind_front(&cluster::Tenants::AddFinding, &node_->tenants()),
+      .cluster_settings = [this] { return node_->metadata()->metadata.settings; }});
   restart_check_here_ = restart_check_.get();
   restart_check_->Start();
 }

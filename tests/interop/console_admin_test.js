@@ -1,6 +1,7 @@
 // An administrator edits users, ACL rules and quotas, sorts tables and transfers a leader. Then the cluster loses its
 // quorum.
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 
@@ -49,6 +50,11 @@ async function submit(opener, fields, verb) {
 before(async () => {
   for (const [user, password] of Object.entries(kPasswords)) writeFileSync(scratchPath(user), password);
   const flags = ["--passwords", "--admin-password-file", scratchPath("admin"), "--acl-rules"];
+  const certs = scratchPath("certs");
+  for (const words of [["init"], ["issue", "node", "--node"]])
+    execFileSync(process.env.PROGRAM, ["certs", ...words, "--dir", certs]);
+  for (const [kind, name] of Object.entries({ cert: "node", key: "node-key", ca: "ca" }))
+    flags.push(`--peer-tls-${kind}-file=${certs}/${name}.pem`);
   for (const name of ["one", "two", "three"])
     nodes.push(
       await startNode(name, [

@@ -60,7 +60,7 @@ class Cairn:
     first start.
 
     `login` holds the client flags for a cluster with security settings of its own, to which `secured` does not
-    apply."""
+    apply. Its nodes get the peer certificates that they need in order to join."""
 
     def __init__(
         self,
@@ -79,6 +79,8 @@ class Cairn:
             print(f"the cluster {name} runs without: {', '.join(sorted(omitted))}", file=sys.stderr)
         self.secrets = lab.directory / "secrets"
         self.mirror_source = ""
+        if login and nodes > 1 and not any(str(flag).startswith("--peer-tls") for flag in flags):
+            flags = (*flags, *secured.tls_flags(lab.cairn, lab.directory / "peer-certificates", "peer"))
         self.nodes = [
             Node(
                 lab,

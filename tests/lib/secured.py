@@ -90,19 +90,19 @@ def password_file(directory: Path, user: str) -> str:
     return str(path)
 
 
-def node_flags(program: str, directory: Path) -> list[str]:
-    """Creates the certificates in `directory` on first use."""
+def tls_flags(program: str, directory: Path, side: str) -> list[str]:
+    """For the side "server" or "peer". Creates the certificates in `directory` on first use."""
     if not directory.exists():
         for words in (["init"], ["issue", "node", "--node"]):
             subprocess.run([program, "certs", *words, "--dir", directory], check=True, stdout=subprocess.DEVNULL)
-    files = [
-        f"--{side}-tls-{kind}-file={directory}/{name}.pem"
-        for side in ("server", "peer")
-        for kind, name in (("cert", "node"), ("key", "node-key"))
-    ]
+    names = {"cert": "node", "key": "node-key"} | ({"ca": "ca"} if side == "peer" else {})
+    return [f"--{side}-tls-{kind}-file={directory}/{name}.pem" for kind, name in names.items()]
+
+
+def node_flags(program: str, directory: Path) -> list[str]:
     return [
-        *files,
-        f"--peer-tls-ca-file={directory}/ca.pem",
+        *tls_flags(program, directory, "server"),
+        *tls_flags(program, directory, "peer"),
         "--passwords",
         "--admin-password-file",
         password_file(directory, "admin"),

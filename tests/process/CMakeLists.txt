@@ -57,6 +57,8 @@ foreach(kind Duties Leftovers)
   cairn_script_test(process/${name}-are-reported
     COMMAND tests/lib/own_network python3 -B tests/process/duties_test.py $<TARGET_FILE:cairn> ${kind}Test LABELS process cluster TIMEOUT 600)
 endforeach()
+cairn_script_test(process/no-node-has-less-security-than-its-cluster
+  COMMAND tests/lib/own_network python3 -B tests/process/security_mode_test.py $<TARGET_FILE:cairn> LABELS process cluster TIMEOUT 900)
 foreach(file_system ext4 xfs)
   cairn_script_test(process/full-cluster-${file_system}
     COMMAND unshare --mount tests/lib/own_network python3 -B tests/process/full_cluster_test.py $<TARGET_FILE:cairn> ${file_system}

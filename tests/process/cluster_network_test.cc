@@ -161,7 +161,7 @@ class SecureClusterNetworkTest : public ClusterNetworkTest {
 
   const int64_t now_s_ = std::time(nullptr);
   const security::PemPair authority_ =
-      security::MakeAuthority("lab", now_s_ - 3600, now_s_ + 3600).value();
+      security::MakeAuthority("cairn test CA", now_s_ - 3600, now_s_ + 3600).value();
   const ScratchDir scratch_;
 };
 

@@ -47,7 +47,7 @@ class TestCertificates {
 
   const int64_t now_s_ = std::time(nullptr);
   const security::PemPair authority_ =
-      security::MakeAuthority("test", now_s_ - kDayS, now_s_ + kDayS).value();
+      security::MakeAuthority("cairn test CA", now_s_ - kDayS, now_s_ + kDayS).value();
   const ScratchDir folder_;
 };
 

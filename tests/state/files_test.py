@@ -162,11 +162,15 @@ class WithdrawalTest(InitClusterTest):
         prod, nodes = self.start_cluster("prod", 3)
         config = prod / "node-3/cairn.yaml"
         lines = config.read_text().splitlines(keepends=True)
-        nodes[2].stop(signal.SIGTERM)
         config.write_text("".join(line for line in lines if not line.startswith(("acl_rules", "super_users"))))
+        self.assertIn("the cluster requires authorization", self.cairn("cluster", "may-stop", "node-3", status=1))
+
+        self.cairn("cluster", "set", "--lower-security", "authorization")
+        self.cairn(*WAIT)
+        nodes[2].stop(signal.SIGTERM)
         self.start(prod, 3)
         self.await_saying("node-3 by none", *WAIT)
-        self.assertIn("node-3 by none", self.cairn("acl", "deny", "shop", "all", "--topics", "*"))
+        self.assertIn("node-3 by none", self.cairn("acl", "deny", "shop", "all", "--topics", "*", "--stage"))
 
     def test_a_withdrawal_names_a_node_that_misses_it(self):
         _, nodes = self.start_cluster("prod", 3)

@@ -49,6 +49,7 @@ struct AclFlags {
   std::string host = "0.0.0.0";
   std::vector<std::string> principals;
   bool apply = false;
+  Unenforced unenforced = Unenforced::kReject;
   ClientFlags client;
 };
 
@@ -78,7 +79,10 @@ absl::StatusOr<PolicyTexts> FindTexts(Admin& admin) {
         "the cluster has no policy; set one with `cairn acl set`, or specify files with --model "
         "and --policy");
   }
-  if (!info.in_use) std::cerr << "warning: " << kNotInUse << '\n';
+  if (!info.in_use) {
+    return absl::FailedPreconditionError(
+        base::StrCat(kNotInUse, ", or specify its files with --model and --policy"));
+  }
   return PolicyTexts{.model = std::move(info.model),
                      .model_name = "model",
                      .policy = std::move(info.policy),
@@ -193,7 +197,7 @@ absl::Status Get(Admin& admin, const AclFlags& flags) {
 absl::Status Set(Admin& admin, const AclFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const PolicyTexts texts, ReadTexts(flags));
   CAIRN_ASSIGN_OR_RETURN(const AccessPolicyInfo info,
-                         admin.SetAccessPolicy(texts.model, texts.policy, flags.expected_version));
+                         admin.SetAccessPolicy(texts.model, texts.policy, flags.expected_version, flags.unenforced));
   WarnOfOtherNodes(admin);
   if (flags.client.output == OutputFormat::kJson) {
     Print({{"version", info.version}, {"in_use", info.in_use}});
@@ -258,18 +262,18 @@ absl::StatusOr<std::string> ReadKafkaList(const AclFlags& flags) {
   return base::DecodeText(std::move(list));
 }
 
-absl::Status ApplyKafkaList(const std::string& list, const ClientFlags& flags) {
+absl::Status ApplyKafkaList(const std::string& list, const AclFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<security::AclRule> rules, ReadKafkaAcls(list));
-  CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags));
+  CAIRN_ASSIGN_OR_RETURN(auto client, Connect(flags.client));
   Admin admin(std::move(client));
-  return AddAclRules(admin, rules, flags.output);
+  return AddAclRules(admin, rules, flags.unenforced, flags.client.output);
 }
 
 // Prints Kafka's rules as rows of a policy. Rules that cannot be converted go to stderr.
 absl::StatusOr<bool> FromKafka(const AclFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const std::string list, ReadKafkaList(flags));
   if (flags.apply) {
-    CAIRN_RETURN_IF_ERROR(ApplyKafkaList(list, flags.client));
+    CAIRN_RETURN_IF_ERROR(ApplyKafkaList(list, flags));
     return true;
   }
   const TranslatedAcls translated = TranslateKafkaAcls(list);
@@ -297,6 +301,7 @@ void AddFromKafka(CLI::App& acl, Chosen& chosen) {
   from_kafka->add_flag(
       "--apply", flags->apply,
       "Add the ACLs to the cluster's ACL rules, unchanged, instead of converting them");
+  AddStageFlag(*from_kafka, flags->unenforced)->needs("--apply");
   AddClientFlags(*from_kafka, flags->client);
   OnChosen(*from_kafka, chosen, flags->client.output, [&chosen, flags] {
     const absl::StatusOr<bool> whole = FromKafka(*flags);
@@ -325,6 +330,7 @@ void AddAclCommand(CLI::App& app, Chosen& chosen) {
       *acl, chosen, "set",
       "Set the cluster-wide policy, which applies to all nodes started with --acl-from-cluster",
       Set);
+  AddStageFlag(*set, set_flags->unenforced);
   set->add_option("--model", set_flags->model, "Casbin model file")->required()->type_name("FILE");
   set->add_option("--policy", set_flags->policy, "Casbin policy file")
       ->required()

@@ -27,6 +27,7 @@ struct AclRuleFlags {
   AclWords words;
   std::string permission;  // of the rule to remove
   std::string topic;       // to list the rules for
+  Unenforced unenforced = Unenforced::kReject;
   ClientFlags client;
 };
 
@@ -85,7 +86,7 @@ void WarnOfUnknownUser(Admin& admin, std::string_view principal) {
 
 absl::Status AddRules(Admin& admin, const AclRuleFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<AclRule> rules, RulesOf(flags.words));
-  CAIRN_RETURN_IF_ERROR(AddAclRules(admin, rules, flags.client.output));
+  CAIRN_RETURN_IF_ERROR(AddAclRules(admin, rules, flags.unenforced, flags.client.output));
   if (flags.client.output == OutputFormat::kText && !rules.empty())
     WarnOfUnknownUser(admin, rules.front().principal);
   if (flags.words.deny) WarnOfRemainingAccess(admin, rules);
@@ -170,10 +171,16 @@ void AddRuleWords(CLI::App& command, AclWords& words) {
 
 }  // namespace
 
-absl::Status AddAclRules(Admin& admin, const std::vector<AclRule>& rules, OutputFormat output) {
-  CAIRN_ASSIGN_OR_RETURN(const bool in_use, admin.ChangeAcls(AllToApi(rules)));
+absl::Status AddAclRules(Admin& admin, const std::vector<AclRule>& rules, Unenforced unenforced, OutputFormat output) {
+  CAIRN_ASSIGN_OR_RETURN(const bool in_use, admin.ChangeAcls(AllToApi(rules), {}, unenforced));
   PrintAclRules(rules, "added: ", in_use, output);
   return absl::OkStatus();
+}
+
+CLI::Option* AddStageFlag(CLI::App& command, Unenforced& unenforced) {
+  return command.add_flag_callback(
+      "--stage", [&unenforced] { unenforced = Unenforced::kStage; },
+      "Store restrictions that the nodes do not enforce yet, to prepare their restart");
 }
 
 void AddAclRuleCommands(CLI::App& acl, Chosen& chosen) {
@@ -186,6 +193,7 @@ void AddAclRuleCommands(CLI::App& acl, Chosen& chosen) {
       AddRules);
   deny.second->words.deny = true;
   AddRuleWords(*deny.first, deny.second->words);
+  AddStageFlag(*deny.first, deny.second->unenforced);
 
   const auto remove = AddAdminSubcommand<AclRuleFlags>(
       acl, chosen, "remove", "Remove ACL rules, named by the words that added them", RemoveRules);

@@ -13,6 +13,9 @@ void AddAclRuleCommands(CLI::App& acl, Chosen& chosen);
 
 // Adds the rules to the cluster, and prints them.
 absl::Status AddAclRules(Admin& admin, const std::vector<security::AclRule>& rules,
-                         OutputFormat output);
+                         Unenforced unenforced, OutputFormat output);
+
+// Adds the flag --stage.
+CLI::Option* AddStageFlag(CLI::App& command, Unenforced& unenforced);
 
 }  // namespace cairn::apps

@@ -24,6 +24,7 @@
 #include "base/strings.h"
 #include "broker/restore_hold.h"
 #include "cairn/admin.h"
+#include "cluster/plan/settings/security_mode.h"
 #include "cairn/group_admin.h"
 #include "cluster/plan/next_step.h"
 #include "restore/holds.h"
@@ -253,7 +254,8 @@ absl::Status SetSettings(Admin& admin, const ClusterFlags& flags) {
                 {"disk_high_percent", settings.disk_high_percent}};
   for (const auto& [name, value] : settings.by_name) {
     // `cairn cluster balance` shows the pause.
-    if (name != "balance_paused" || flags.settings.by_name.contains(name)) shown[name] = value;
+    const bool is_omitted = name == "balance_paused" || (name.starts_with("requires_") && value == 0);
+    if (!is_omitted || flags.settings.by_name.contains(name)) shown[name] = value;
   }
   if (flags.client.output == OutputFormat::kJson) {
     std::cout << base::DumpJson(shown) << '\n';
@@ -449,6 +451,17 @@ void AddClusterCommand(CLI::App& app, Chosen& chosen) {
   AddNumber(*set, "--disk-high-percent", set_flags->settings.disk_high_percent,
             "Disk usage above which replicas move to other nodes (initially 85)")
       ->type_name("N");
+  std::vector<std::string> protections;
+  for (const cluster::Protection& one : cluster::kProtections) protections.emplace_back(one.name);
+  set->add_option_function<std::vector<std::string>>(
+         "--lower-security",
+         [change = &set_flags->settings](const std::vector<std::string>& names) {
+           for (const std::string& name : names) change->by_name["requires_" + name] = 0;
+         },
+         "Allow nodes to start without these protections; comma-separated")
+      ->type_name("NAME")
+      ->delimiter(',')
+      ->check(CLI::IsMember(protections));
   set->add_option_function<std::vector<std::string>>(
          "-c,--config",
          [change = &set_flags->settings](const std::vector<std::string>& arguments) {

@@ -12,6 +12,7 @@
 #include "apps/access/remaining_access.h"
 #include "apps/admin/added_partitions.h"
 #include "apps/command.h"
+#include "apps/commands/acl_rule_commands.h"
 #include "apps/output/command_result.h"
 #include "apps/output/interactive.h"
 #include "apps/state/apply_plan.h"
@@ -52,6 +53,7 @@ struct StateFlags {
   bool resets_offsets = false;
   bool trusts_offsets = false;
   bool moves_keys = false;
+  Unenforced unenforced = Unenforced::kReject;
   bool yes = false;
 
   state::Sections Select(state::Sections sections) const {
@@ -226,6 +228,22 @@ absl::Status CheckAddedPartitions(const std::shared_ptr<Client>& client,
   return absl::OkStatus();
 }
 
+// The node rejects such a rule, too, but only after the earlier changes.
+absl::Status CheckDenialsAreEnforced(const std::shared_ptr<Client>& client,
+                                     const state::Plan& plan) {
+  const auto adds_denial = [](const state::Change& change) {
+    const auto* const rule = std::get_if<security::AclRule>(&change.edit);
+    return rule != nullptr && rule->deny && change.action != state::Action::kDelete;
+  };
+  if (std::ranges::none_of(plan.changes, adds_denial)) return absl::OkStatus();
+
+  CAIRN_ASSIGN_OR_RETURN(const AclsInfo acls, Admin(client).ListAcls());
+  if (acls.in_use) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the nodes do not use ACL rules, so the rules that deny would have no effect; start them "
+      "with acl_rules, or add --stage to store the rules in advance");
+}
+
 absl::StatusOr<state::Plan> PlanForApply(const std::shared_ptr<Client>& client,
                                          const StateFlags& flags, state::Document document) {
   const state::Sections sections = flags.Select(SectionsOf(document.state));
@@ -259,6 +277,9 @@ absl::StatusOr<state::Plan> PlanForApply(const std::shared_ptr<Client>& client,
     const state::Rejection& first = plan.rejected.front();
     return InvalidStateFile(flags, base::StrCat("line ", document.lines[first.subject], ": ",
                                                 first.subject, ": ", first.why));
+  }
+  if (flags.unenforced == Unenforced::kReject) {
+    CAIRN_RETURN_IF_ERROR(CheckDenialsAreEnforced(client, plan));
   }
   for (const auto* lines : {&fitted, &literal, &current.warnings})
     plan.warnings.insert(plan.warnings.begin(), lines->begin(), lines->end());
@@ -318,7 +339,7 @@ absl::Status ApplyStateFile(const StateFlags& flags) {
     if (flags.deletes || flags.deletes_topics || flags.resets_offsets) {
       CAIRN_RETURN_IF_ERROR(Confirm("Apply these changes", flags.client, flags.yes));
     }
-    results = ApplyPlan(client, plan);
+    results = ApplyPlan(client, plan, flags.unenforced);
     if (std::ranges::any_of(plan.changes, MayWithdrawAccess)) {
       Admin admin(client);
       WarnOfOtherNodes(admin);
@@ -387,6 +408,7 @@ void AddApplyCommand(CLI::App& app, Chosen& chosen) {
                     "Set offsets on topics that have the exported records under another topic ID");
   command->add_flag("--move-keys", flags->moves_keys,
                     "Add partitions to compacted topics, although keys keep their old values");
+  AddStageFlag(*command, flags->unenforced);
   AddYesFlag(*command, flags->yes);
   FinishStateCommand(*command, chosen, flags, ApplyStateFile);
 }

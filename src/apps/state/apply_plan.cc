@@ -27,8 +27,8 @@ absl::Status WarnIfOverridden(const state::UserEdit& edit, absl::Status changed)
 
 class PlanRunner {
  public:
-  PlanRunner(const std::shared_ptr<Client>& client, const state::Plan& plan)
-      : client_(client), admin_(client), plan_(plan) {}
+  PlanRunner(const std::shared_ptr<Client>& client, const state::Plan& plan, Unenforced unenforced)
+      : client_(client), admin_(client), plan_(plan), unenforced_(unenforced) {}
 
   absl::Status Apply(state::Action action, const state::TopicEdit& edit) {
     if (action == state::Action::kDelete) return admin_.DeleteTopic(edit.name);
@@ -74,7 +74,7 @@ class PlanRunner {
                       rule->principal, rule->host, std::string(ToString(rule->operation)),
                       rule->deny});
     }
-    return acls_.emplace(admin_.ChangeAcls(added, removed).status());
+    return acls_.emplace(admin_.ChangeAcls(added, removed, unenforced_).status());
   }
 
   absl::Status Apply(state::Action /*action*/, const cluster::SetQuota& edit) {
@@ -101,14 +101,15 @@ class PlanRunner {
   const std::shared_ptr<Client>& client_;
   Admin admin_;
   const state::Plan& plan_;
+  const Unenforced unenforced_;
   std::optional<absl::Status> acls_;
 };
 
 }  // namespace
 
 std::vector<absl::Status> ApplyPlan(const std::shared_ptr<Client>& client,
-                                    const state::Plan& plan) {
-  PlanRunner runner(client, plan);
+                                    const state::Plan& plan, Unenforced unenforced) {
+  PlanRunner runner(client, plan, unenforced);
   std::vector<absl::Status> results;
   for (const state::Change& change : plan.changes) {
     results.push_back(std::visit(

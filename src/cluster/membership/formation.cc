@@ -25,10 +25,12 @@ void Formation::Start() {
 FormAnswer Formation::Answer(const FormRequest& request) {
   if (scope_.stopped()) return {.node = dependencies_.node, .knows_cluster = true};
   Learn(request.address);
-  return {.node = dependencies_.node,
-          .expect = dependencies_.expect,
-          .votes = request.wants_vote && VoteFor(request.node),
-          .addresses = {learned_.begin(), learned_.end()}};
+  FormAnswer answer{.node = dependencies_.node,
+                    .expect = dependencies_.expect,
+                    .votes = request.wants_vote && VoteFor(request.node),
+                    .addresses = {learned_.begin(), learned_.end()}};
+  if (dependencies_.security != 0) answer.security.emplace(dependencies_.security);
+  return answer;
 }
 
 void Formation::Learn(const std::string& address) {
@@ -77,6 +79,12 @@ void Formation::OnAnswers(const Answers& answers, bool wanted_vote) {
     if (answer.expect != dependencies_.expect) {
       mismatch = base::StrCat("; ", address, " does not count, because its bootstrap_expect is ",
                               answer.expect);
+    } else if (const SecurityMode mode = answer.security.value_or(0);
+               mode != dependencies_.security) {
+      // The node with the least security could found the cluster.
+      mismatch = base::StrCat("; ", address, " does not count, because its security is ",
+                              SecurityText(mode), ", and that of this node is ",
+                              SecurityText(dependencies_.security));
     } else if (answer.votes || !wanted_vote) {
       const bool is_new = nodes.insert(answer.node).second;
       if (is_new) addresses.insert(address);

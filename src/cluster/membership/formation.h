@@ -18,6 +18,7 @@
 
 #include "cluster/membership/formation_messages.h"
 #include "cluster/peers/peers.h"
+#include "cluster/plan/settings/security_mode.h"
 #include "env/clock.h"
 #include "env/scope.h"
 
@@ -32,6 +33,7 @@ class Formation {
     base::Uuid node;
     std::string address;
     uint32_t expect;
+    SecurityMode security;
     // Members of an existing cluster get this long to call.
     int64_t listen_ns;
     // The addresses to poll, for each round.

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/uuid.h"
+#include "kafka/fields.h"
 
 namespace cairn::cluster {
 
@@ -27,6 +28,7 @@ struct FormAnswer {
   uint32_t expect = 0;         // its bootstrap_expect
   bool votes = false;
   std::vector<std::string> addresses = {};  // of the other new nodes that it knows
+  kafka::Tagged<int32_t> security = {};     // its SecurityMode, unless that is empty
 
   static void Fields(auto& self, auto& v) {
     v("node", self.node);
@@ -34,6 +36,7 @@ struct FormAnswer {
     v("expect", self.expect);
     v("votes", self.votes);
     v("addresses", self.addresses);
+    v("security", self.security, kafka::FieldRule().Tag(0));
   }
 };
 

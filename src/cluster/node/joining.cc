@@ -87,6 +87,7 @@ absl::Status Joining::EnterCluster() {
   }
 
   CAIRN_RETURN_IF_ERROR(described);
+  CAIRN_RETURN_IF_ERROR(core_.options.as_new_node);
   const base::Uuid awaited = core_.directory->identity().awaited;
   const uint32_t expect = core_.options.bootstrap_expect;
   const bool may_found = awaited.is_nil() && (expect > 0 || core_.options.bootstrap ||
@@ -104,7 +105,8 @@ absl::Status Joining::EnterCluster() {
   with.executor = &core_.host->opener(kControllerGroup);
   with.random = core_.dependencies.random;
   with.addresses = [this] { return core_.JoinCandidates(); };
-  with.request = {core_.directory->identity().node_uuid, core_.options.description};
+  with.request = {core_.directory->identity().node_uuid, core_.options.description,
+                  core_.options.security};
   with.joined = [this](const JoinResponse& response) { return OnLetIn(response); };
   with.refused = [this, began_ms = core_.NowMs()](const std::string& address,
                                                   const absl::Status& why) {
@@ -155,6 +157,7 @@ void Joining::AwaitExpectedNodes() {
       .node = core_.directory->identity().node_uuid,
       .address = core_.options.description.rpc_address,
       .expect = core_.options.bootstrap_expect,
+      .security = core_.options.security,
       .listen_ns = core_.options.found_after_ms * 1'000'000,
       .addresses = addresses,
       .on_wait =
@@ -343,8 +346,25 @@ void Joining::GreetOthers() {
   greeter_->Poll(std::move(strange), alone);
 }
 
+absl::Status Joining::CheckNewNode(const JoinRequest& join) const {
+  CAIRN_RETURN_IF_ERROR(core_.gate->CheckCaughtUp());
+  const auto view = core_.gate->newest();
+  if (view->metadata.cluster_id.is_nil()) return absl::UnavailableError("the cluster is forming");
+  CAIRN_RETURN_IF_ERROR(CheckSecurity(view->metadata.settings, join.security));
+
+  // An admitted node asks again if it has missed the answer.
+  const bool is_known = view->metadata.FindNodeByUuid(join.node_uuid) != nullptr;
+  if (is_known || !core_.dependencies.check_admission) return absl::OkStatus();
+  const absl::Status may_admit = core_.dependencies.check_admission();
+  if (may_admit.ok()) return may_admit;
+  return absl::FailedPreconditionError(
+      base::StrCat(NodeText(core_.id(), core_.options.description.name),
+                   " admits no new node: ", may_admit.message()));
+}
+
 void Joining::OnJoin(const JoinRequest& join,
                      absl::AnyInvocable<void(absl::StatusOr<JoinResponse>)> done) {
+  if (absl::Status fit = CheckNewNode(join); !fit.ok()) return done(std::move(fit));
   commands_.Run(
       RegisterNode{.uuid = join.node_uuid, .node = join.node, .replaces = {}},
       [this, then = std::move(done)](const absl::StatusOr<CommandResult>& result) mutable {

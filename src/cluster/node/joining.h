@@ -53,6 +53,7 @@ class Joining {
   bool HasOtherJoinAddresses() const;
   void OnUnprovenCall(const consensus::PeerIdentity& peer);
   void OnSameDirectory(const consensus::PeerIdentity& other);
+  absl::Status CheckNewNode(const JoinRequest& join) const;
   void OnJoin(const JoinRequest& join, absl::AnyInvocable<void(absl::StatusOr<JoinResponse>)> done);
 
   NodeCore& core_;

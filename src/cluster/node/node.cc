@@ -304,6 +304,7 @@ absl::Status Node::StartMember(NodeId first_voter) {
       core_.held, floor);
   core_.others_at_start.clear();
   const Metadata projected_metadata = ProjectMetadata(*core_.controller->view(), *opened.log);
+  CAIRN_RETURN_IF_ERROR(registration_->CheckOwnSecurity(projected_metadata.settings));
   core_.gate->NoteChanges(core_.metadata()->metadata, projected_metadata);
   for (const auto& [node, info] : projected_metadata.nodes) {
     if (node != identity.node && info.may_connect()) {
@@ -446,6 +447,7 @@ void Node::OnMetadata(const std::shared_ptr<const MetadataView>& view) {
   core_.copies.SetRate(CopyRateOf(view->metadata, core_.id()));
   if (core_.gate->caught_up()) PublishAccessRules(view->metadata);
   tenants_.Follow(view->metadata);
+  registration_->FollowSecurityMode(view->metadata);
   registration_->DescribeSelf(view->metadata);
   registration_->RememberLostNodes(view->metadata);
   // A lone node has no other clock to ask, so it need not wait for the next tidying to judge.

@@ -53,13 +53,17 @@ struct NodeOptions {
   // this address.
   int64_t found_after_ms = 0;
   security::SuperUsers super_users = {};  // may use the reserves of the shared pools
+  SecurityMode security = 0;              // the protections of this node's configuration
+  bool ignores_security_mode = false;     // run even if the cluster requires more
+  // An error if this configuration suits only a node that already belongs to a cluster.
+  absl::Status as_new_node = {};
 };
 
 // Why a node cannot go on.
 enum class NodeEnd : uint8_t {
   kRemoved,  // removed by an operator or by --leave-on-stop
   kCopied,   // another process runs with a copy of its data directory
-  kRefused,  // the cluster refuses it permanently
+  kRefused,  // the cluster refuses it permanently, or requires more security
   // The node founded an empty cluster at an address where another cluster expects a member. Call
   // ForgetUnusedCluster and start it again.
   kGivesWay,
@@ -112,6 +116,8 @@ struct NodeDependencies {
   // Whether `events` wants the debug level now. It is called on any thread, for each Raft message.
   // Without it, there are no such events.
   std::function<bool()> logs_decisions = {};
+  // Returns an error while this node cannot tell a new node from a client. Called on any thread.
+  std::function<absl::Status()> check_admission = {};
 };
 
 }  // namespace cairn::cluster

@@ -55,6 +55,9 @@ std::optional<Command> Registration::NextUpdate(const Metadata& metadata) {
     return SetClusterIdentity{identity};
   }
 
+  const ReportSecurity report{.node = self->id, .mode = core_.options.security};
+  if (IsNews(metadata, report) && MayUseUnasked(metadata, feature::kSecurityMode)) return report;
+
   if (!Has(metadata, feature::kNodeMarks)) return std::nullopt;
   if (self->stays_when_drained != core_.options.stay_when_drained) {
     return ConfigureNode{.node = self->id, .stays_when_drained = core_.options.stay_when_drained};
@@ -70,6 +73,28 @@ std::optional<Command> Registration::NextUpdate(const Metadata& metadata) {
     return ConfigureNode{.node = self->id, .has_first_copies = true};
   }
   return std::nullopt;
+}
+
+absl::Status Registration::CheckOwnSecurity(const ClusterSettings& settings) const {
+  const absl::Status enough = CheckSecurity(settings, core_.options.security);
+  if (enough.ok() || core_.options.ignores_security_mode) return absl::OkStatus();
+  return absl::InvalidArgumentError(base::StrCat(
+      enough.message(), ". If no administrator can log in, see --ignore-security-mode"));
+}
+
+void Registration::FollowSecurityMode(const Metadata& metadata) {
+  // An earlier state may have been lowered since.
+  if (!core_.gate->caught_up()) return;
+  if (const absl::Status enough = CheckOwnSecurity(metadata.settings); !enough.ok()) {
+    return core_.End(NodeEnd::kRefused, std::string(enough.message()));
+  }
+
+  const SecurityMode required = RequiredSecurity(metadata.settings);
+  if (required == logged_mode_) return;
+  logged_mode_ = required;
+  core_.Event(
+      EventLevel::kInfo, "security mode",
+      {{"requires", SecurityText(required)}, {"this_node", SecurityText(core_.options.security)}});
 }
 
 // The data directory proves the membership, so a member with another setting keeps running.

@@ -32,6 +32,10 @@ class Registration {
   void DescribeSelf(const Metadata& metadata);
   // Likewise. After a restart, the node must refuse lost nodes before it has the metadata.
   void RememberLostNodes(const Metadata& metadata);
+  // Errors: INVALID_ARGUMENT if this node may not run in a cluster with these settings.
+  absl::Status CheckOwnSecurity(const ClusterSettings& settings) const;
+  // Call it after each change of the metadata. Ends the node if it has too little security.
+  void FollowSecurityMode(const Metadata& metadata);
   // This node's previous address in the metadata, or "" if it has not changed.
   const std::string& former_address() const { return former_address_; }
   // Other clusters that expect a member at this address, each with a description.
@@ -66,6 +70,7 @@ class Registration {
   bool described_ = false;  // the command with this node's description is under way
   bool reported_other_cluster_ = false;
   bool reported_other_identity_ = false;
+  SecurityMode logged_mode_ = 0;
   std::string former_address_;
   std::map<base::Uuid, std::string> claims_;
   std::map<std::string, base::Uuid> elsewhere_;  // addresses of members of other clusters

@@ -54,11 +54,13 @@ absl::StatusOr<base::Uuid> Id(const Json& json, const char* key) {
 }  // namespace
 
 std::string Encode(const JoinRequest& request) {
-  return base::DumpJson(Json{{"node_uuid", request.node_uuid.ToString()},
-                             {"name", request.node.name},
-                             {"rpc_address", request.node.rpc_address},
-                             {"rack", request.node.rack},
-                             {"version", request.node.version}});
+  Json json = {{"node_uuid", request.node_uuid.ToString()},
+               {"name", request.node.name},
+               {"rpc_address", request.node.rpc_address},
+               {"rack", request.node.rack},
+               {"version", request.node.version}};
+  if (request.security != 0) json["security"] = request.security;
+  return base::DumpJson(json);
 }
 
 absl::StatusOr<JoinRequest> DecodeJoinRequest(std::string_view text) {
@@ -69,6 +71,10 @@ absl::StatusOr<JoinRequest> DecodeJoinRequest(std::string_view text) {
   CAIRN_ASSIGN_OR_RETURN(request.node.rpc_address, Text(json, "rpc_address"));
   CAIRN_ASSIGN_OR_RETURN(request.node.rack, Text(json, "rack"));
   CAIRN_ASSIGN_OR_RETURN(request.node.version, Text(json, "version"));
+  if (json.contains("security")) {
+    CAIRN_ASSIGN_OR_RETURN(const int64_t security, Number(json, "security"));
+    request.security = static_cast<SecurityMode>(security & protection::kAll);
+  }
   return request;
 }
 

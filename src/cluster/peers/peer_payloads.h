@@ -19,6 +19,7 @@ namespace cairn::cluster {
 struct JoinRequest {
   base::Uuid node_uuid;
   NodeDescription node;
+  SecurityMode security = 0;
 };
 struct JoinResponse {
   base::Uuid cluster_id;

@@ -61,6 +61,7 @@ ApplyResult ApplyTo(Metadata& metadata, const SetClusterIdentity& c) {
 ApplyResult ApplyTo(Metadata& metadata, const ChangeSettings& c) {
   const ClusterSettings settings = Changed(metadata.settings, c);
   CAIRN_RETURN_IF_ERROR(ValidateClusterSettings(settings));
+  CAIRN_RETURN_IF_ERROR(TakeSecurityChange(metadata, c));
   metadata.settings = settings;
   if (c.balance_paused != false) return CommandResult{};
   metadata.reassigned_ms = 0;

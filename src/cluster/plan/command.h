@@ -41,7 +41,9 @@ struct InitCluster {
   int64_t time_ms = 0;
 
   static constexpr std::string_view kName = "init_cluster";
-  Feature Needs() const { return feature::kEveryRelease; }
+  Feature Needs() const {
+    return RequiredSecurity(settings) == 0 ? feature::kEveryRelease : feature::kSecurityMode;
+  }
   static void Fields(auto& self, auto& v) {
     v("cluster_id", self.cluster_id);
     v("node_uuid", self.node_uuid);
@@ -418,7 +420,7 @@ using Command =
                  SetAccessPolicy, NameArchive, AddPartitions, DeleteRecords, SetUser, DeleteUser,
                  SetFeatureLevel, Reassign, ConfigureNode, ChangeAcls, SetQuota, ConfigureGroup,
                  Unpin, RecordVoters, RecoverPartitions, LeaseStop, RetireRecoveries, RecordGap,
-                 SetClusterIdentity, SetProducerBase, RecordArchivedEnds>;
+                 SetClusterIdentity, SetProducerBase, RecordArchivedEnds, ReportSecurity>;
 
 inline bool AddsPartitions(const Command& command) {
   const auto* const alter = std::get_if<AlterTopic>(&command);

@@ -25,6 +25,7 @@
 #include "cluster/plan/settings/cluster_settings.h"
 #include "cluster/plan/settings/group_settings.h"
 #include "cluster/plan/settings/quota.h"
+#include "cluster/plan/settings/security_mode.h"
 #include "security/acl/acl_table.h"
 #include "security/users/user.h"
 
@@ -116,6 +117,7 @@ struct NodeInfo {
   bool has_first_copies = false;    // it has replaced a node, and taken over that node's replicas
   Fence fence = Fence::kNone;
   StopLease stop_lease = {};
+  SecurityMode security = 0;  // as it has last reported
 
   bool is_member() const { return state != NodeState::kRemoved; }
   bool may_connect() const { return is_member() && fence != Fence::kLost; }
@@ -137,6 +139,7 @@ struct NodeInfo {
     v("has_first_copies", self.has_first_copies, field::IfSet());
     v("fence", self.fence, field::IfSet());
     v("stop_lease", self.stop_lease, field::IfSet());
+    v("security", self.security, field::kSecurityMode);
   }
   friend bool operator==(const NodeInfo&, const NodeInfo&) = default;
 };
@@ -310,6 +313,8 @@ struct Metadata {
   base::Uuid cluster_id;  // nil: there is no cluster yet
   std::string identity;   // as in cluster_identity.h; "": none
   ClusterSettings settings;
+  // An operator has given these up, so they are not required again before a node has dropped them.
+  SecurityMode lowered_security = 0;
   NodeId next_node{1};
   TopicNumber next_topic{1};
   int64_t next_producer_id = 0;
@@ -384,6 +389,7 @@ struct Metadata {
     v("cluster_id", self.cluster_id);
     v("identity", self.identity, field::IfSet());
     v("settings", self.settings);
+    v("lowered_security", self.lowered_security, field::kSecurityMode);
     v("next_node", self.next_node);
     v("next_topic", self.next_topic);
     v("next_producer_id", self.next_producer_id, field::kNotNegative);

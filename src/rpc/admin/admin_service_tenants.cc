@@ -1,4 +1,5 @@
 // The part of AdminService for ACL rules and quotas.
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -7,6 +8,7 @@
 
 #include "api/tenant_codec.h"
 #include "base/status_macros.h"
+#include "base/strings.h"
 #include "operations/tenant_changes.h"
 #include "rpc/admin_service.h"
 #include "rpc/unary_call.h"
@@ -49,6 +51,25 @@ absl::Status CollectAcls(const v1::ChangeAclsRequest& request, operations::AclCh
   return absl::OkStatus();
 }
 
+// Whoever adds a rule that denies relies on its effect.
+absl::Status CheckDenialsAreEnforced(const ServiceContext& context,
+                                     const v1::ChangeAclsRequest& request) {
+  if (request.stage() || std::ranges::none_of(request.add(), &v1::Acl::deny)) {
+    return absl::OkStatus();
+  }
+
+  const auto view = context.node.metadata();
+  const NodeId self = context.node.id();
+  const NodeId open = context.security.uses_acls()
+                          ? FindNodeLacking(view->metadata, cluster::protection::kAuthorization, self)
+                          : self;
+  if (open == NodeId()) return absl::OkStatus();
+  return absl::FailedPreconditionError(base::StrCat(
+      view->metadata.NodeText(open),
+      " does not use ACL rules, so a rule that denies would have no effect there; start all nodes "
+      "with acl_rules, or store the rules in advance with --stage of `cairn acl` or `cairn apply`"));
+}
+
 absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const v1::SetQuotaRequest& request) {
   cluster::SetQuota command{.entity = api::ReadQuotaEntity<cluster::QuotaEntity>(request.entity())};
   for (const std::string& name : request.remove()) {
@@ -87,6 +108,9 @@ void AdminService::ChangeAcls(UnaryCall* call, const v1::ChangeAclsRequest* requ
   operations::AclChange change(context);
   if (absl::Status collected = CollectAcls(*request, change); !collected.ok()) {
     return call->End(std::move(collected));
+  }
+  if (absl::Status enforced = CheckDenialsAreEnforced(context_, *request); !enforced.ok()) {
+    return call->End(std::move(enforced));
   }
   response->set_in_use(context_.security.uses_acls());
   std::move(change).Commit(EndWithStatus(call));

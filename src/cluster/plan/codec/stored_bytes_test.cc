@@ -153,6 +153,13 @@ std::vector<StoredSample> StoredSamples() {
   }
   samples.emplace_back(identified);
   samples.emplace_back(Command(RecordArchivedEnds{{{full, PartitionId(1), Offset(28)}}}));
+  Metadata secured = TestCluster(1);
+  for (const Command& command : {Command(ReportSecurity{NodeId(1), protection::kAll}),
+                                 Command(ChangeSettings{.requires_logins = false})}) {
+    samples.emplace_back(command);
+    Do(secured, command);
+  }
+  samples.emplace_back(secured);
   return samples;
 }
 

@@ -149,6 +149,12 @@ ApplyResult ApplyTo(Metadata& metadata, const UpdateNode& c) {
   return CommandResult{};
 }
 
+ApplyResult ApplyTo(Metadata& metadata, const ReportSecurity& c) {
+  CAIRN_RETURN_IF_ERROR(FindMember(metadata, c.node).status());
+  TakeReport(metadata, c);
+  return CommandResult{};
+}
+
 ApplyResult ApplyTo(Metadata& metadata, const SetNodeState& c) {
   CAIRN_ASSIGN_OR_RETURN(NodeInfo * node, FindMember(metadata, c.node));
   CAIRN_RETURN_IF_ERROR(CheckTime(c.time_ms));

@@ -22,6 +22,7 @@ ApplyResult ApplyTo(Metadata& metadata, const SetNodeState& c);
 ApplyResult ApplyTo(Metadata& metadata, const RemoveNode& c);
 ApplyResult ApplyTo(Metadata& metadata, const LeaseStop& c);
 ApplyResult ApplyTo(Metadata& metadata, const ConfigureNode& c);
+ApplyResult ApplyTo(Metadata& metadata, const ReportSecurity& c);
 
 // In apply_topics.cc.
 ApplyResult ApplyTo(Metadata& metadata, const CreateTopic& c);

@@ -92,6 +92,8 @@ int32_t StoredFeatureLevel(const Metadata& metadata) {
   note(metadata.reassigned_ms != 0 || metadata.settings.balance_paused, feature::kBalancing);
   note(!metadata.identity.empty(), feature::kClusterIdentity);
   note(metadata.skipped_producers.end != 0, feature::kProducerBase);
+  note((RequiredSecurity(metadata.settings) | metadata.lowered_security) != 0,
+       feature::kSecurityMode);
   note(!metadata.group_settings.empty(), feature::kGroupSettings);
   for (const auto& [group, settings] : metadata.group_settings) note(true, FeatureOf(settings));
 
@@ -100,6 +102,7 @@ int32_t StoredFeatureLevel(const Metadata& metadata) {
     note(node.stays_when_drained || node.has_first_copies, feature::kNodeMarks);
     note(node.fence != Fence::kNone, feature::kOnlineRecovery);
     note(node.stop_lease != StopLease(), feature::kStopLeases);
+    note(node.security != 0, feature::kSecurityMode);
   }
   for (const auto& [number, topic] : metadata.topics)
     stored = Newer(stored, StoredFeatureOf(topic));

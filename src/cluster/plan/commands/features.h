@@ -94,6 +94,7 @@ inline constexpr Feature kClientLists{8, "listing clients"};
 inline constexpr Feature kLeaderRacks{8, "preferred racks for leaders"};
 inline constexpr Feature kArchivedEnds{8, "recording how far the archive reaches"};
 inline constexpr Feature kTimeFailures{9, "jobs that fail by their delivery time"};
+inline constexpr Feature kSecurityMode{9, "a stored security mode"};
 }  // namespace feature
 
 // The feature with the higher level; `a` if the levels are equal.

@@ -40,6 +40,11 @@ struct ClusterSettings {
   bool balance_paused = false;
   // Each node verifies all its logs once in about this time. 0: it does not.
   int64_t scrub_interval_ms = 7LL * 24 * 3600 * 1000;
+  // The security mode (security_mode.h).
+  bool requires_tls = false;
+  bool requires_peer_tls = false;
+  bool requires_logins = false;
+  bool requires_authorization = false;
 
   static void Fields(auto& self, auto& v);
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
@@ -54,6 +59,10 @@ struct ChangeSettings {
   std::optional<int32_t> disk_high_percent = {};
   std::optional<bool> balance_paused = {};  // false also unpins all partitions
   std::optional<int64_t> scrub_interval_ms = {};
+  std::optional<bool> requires_tls = {};
+  std::optional<bool> requires_peer_tls = {};
+  std::optional<bool> requires_logins = {};
+  std::optional<bool> requires_authorization = {};
 
   static constexpr std::string_view kName = "change_settings";
   Feature Needs() const;
@@ -72,6 +81,11 @@ struct ClusterSetting {
   Feature feature;
   bool in_api = true;  // clients may read and change it
 };
+
+constexpr ClusterSetting<bool> SecuritySetting(const char* name, bool ClusterSettings::* value,
+                                               std::optional<bool> ChangeSettings::* change) {
+  return {name, value, change, false, true, feature::kSecurityMode};
+}
 
 inline constexpr std::tuple kClusterSettings = {
     ClusterSetting<int32_t>{.name = "default_replication_factor",
@@ -118,6 +132,10 @@ inline constexpr std::tuple kClusterSettings = {
                             .low = 0,
                             .high = kMaxScrubIntervalMs,
                             .feature = feature::kVerification},
+    SecuritySetting("requires_tls", &ClusterSettings::requires_tls, &ChangeSettings::requires_tls),
+    SecuritySetting("requires_peer_tls", &ClusterSettings::requires_peer_tls, &ChangeSettings::requires_peer_tls),
+    SecuritySetting("requires_logins", &ClusterSettings::requires_logins, &ChangeSettings::requires_logins),
+    SecuritySetting("requires_authorization", &ClusterSettings::requires_authorization, &ChangeSettings::requires_authorization),
 };
 
 // Calls `visit(row)` for each row of the table, in order.

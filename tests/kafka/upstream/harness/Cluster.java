@@ -62,6 +62,7 @@ public class Cluster {
     List<String> flags = flagsOf(settings);
     if (id > 0) flags.addAll(List.of("--start-join-addrs", "127.0.0.1:" + nodes.get(0).port));
     if (needsLogins) flags.addAll(List.of("--passwords", "--admin-password-file", passwordFile()));
+    if (needsLogins) flags.addAll(peerFlags());
     node.start(directory.resolve("" + id), flags);
     await("broker " + id, () -> {
       new Socket("127.0.0.1", node.port).close();
@@ -172,10 +173,26 @@ public class Cluster {
     return Files.writeString(directory.resolve("password"), Node.PASSWORD).toString();
   }
 
+  /** A cluster with logins admits only nodes that have a certificate. */
+  private List<String> peerFlags() throws Exception {
+    Path certs = directory.resolve("certs");
+    if (!Files.exists(certs)) {
+      runCairn("certs", "init", "--dir", certs.toString());
+      runCairn("certs", "issue", "node", "--node", "--dir", certs.toString());
+    }
+    return List.of("--peer-tls-cert-file=" + certs.resolve("node.pem"), "--peer-tls-key-file=" + certs.resolve("node-key.pem"),
+        "--peer-tls-ca-file=" + certs.resolve("ca.pem"));
+  }
+
+  private static void runCairn(String... words) throws Exception {
+    List<String> command = new ArrayList<>(List.of(Node.CAIRN));
+    command.addAll(List.of(words));
+    if (new ProcessBuilder(command).inheritIO().start().waitFor() != 0) throw new IllegalStateException(command + " has failed");
+  }
+
   private void createClientUser(Node node) throws Exception {
-    Process command = new ProcessBuilder(Node.CAIRN, "user", "set", "client", "--new-password-file", passwordFile(),
-        "--addr", "127.0.0.1:" + node.port, "--user", "admin", "--password-file", passwordFile()).inheritIO().start();
-    if (command.waitFor() != 0) throw new IllegalStateException("cannot create the user of the tests");
+    runCairn("user", "set", "client", "--new-password-file", passwordFile(), "--addr", "127.0.0.1:" + node.port, "--user", "admin",
+        "--password-file", passwordFile());
   }
 
   /** Returns false if something is left that the next test could notice. */
