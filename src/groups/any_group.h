@@ -150,6 +150,9 @@ class AnyGroup {
   virtual ErrorCode Heartbeat(const MemberRef& who, int64_t now_ns) = 0;
   // Removes a member by its id, or by its instance alone.
   virtual ErrorCode Leave(const MemberRef& who, int64_t now_ns) = 0;
+  // Calls `done` when the next coordinator would find the present members.
+  using StoredDone = absl::AnyInvocable<void(ErrorCode error)>;
+  virtual void AwaitStored(StoredDone done) { done(ErrorCode::kNone); }
   // Checks whether offsets may be stored for the group.
   virtual ErrorCode MayCommit(const MemberRef& who, int64_t now_ns) = 0;
   // Answers all waiting requests with `error`.

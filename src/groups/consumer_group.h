@@ -117,6 +117,7 @@ class ConsumerGroup final : public AnyGroup {
   void Beat(ConsumerBeat beat, int64_t now_ns, ConsumerDone done);
   // Removes a member at an operator's request, by its id or by its instance alone.
   ErrorCode Leave(const MemberRef& who, int64_t now_ns) override;
+  void AwaitStored(StoredDone done) override { Save(std::move(done)); }
   // Checks whether the member may store and read offsets.
   ErrorCode MayCommit(const MemberRef& who) const;
   ErrorCode MayCommit(const MemberRef& who, int64_t /*now_ns*/) override { return MayCommit(who); }

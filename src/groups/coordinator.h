@@ -109,7 +109,9 @@ class Coordinator final : public GroupStore,
   // earlier topic of that name; the sender's client survives that error (docs/adr/0088).
   ErrorCode CheckTopicOf(const CommittedOffset& offset, const std::string& group,
                          const MemberRef& who);
+  // Answer a leave that has succeeded only after AwaitMembersStored.
   ErrorCode Leave(const std::string& group, const MemberRef& who);
+  void AwaitMembersStored(const std::string& group, Done done);
   // Handles a heartbeat of the KIP-848 protocol.
   void Beat(const std::string& group, ConsumerBeat beat, ConsumerDone done);
   // Errors: also those of ConfirmTopics.

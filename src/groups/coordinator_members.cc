@@ -247,6 +247,13 @@ ErrorCode Coordinator::Leave(const std::string& group, const MemberRef& who) {
   return error;
 }
 
+void Coordinator::AwaitMembersStored(const std::string& group, Done done) {
+  if (log_.read_only()) return done(ErrorCode::kCoordinatorLoading);
+  const std::shared_ptr<Live> live = FindLive(group);
+  if (live == nullptr) return done(ErrorCode::kNone);
+  live->group->AwaitStored(std::move(done));
+}
+
 void Coordinator::Keep(const Group& group, absl::AnyInvocable<void(ErrorCode error)> done) {
   const GroupRecord state = group.Record(dependencies_.clock.WallMs());
   std::string record = Encode(state);

@@ -8,6 +8,7 @@
 #include "broker/restore_hold.h"
 #include "cluster/plan/commands/features.h"
 #include "cluster/plan/settings/share_settings.h"
+#include "cluster/plan/commands/command_gate.h"
 #include "groups/group_errors.h"
 #include "groups/groups_topic.h"
 #include "groups/share/share_agents.h"
@@ -96,6 +97,9 @@ Coordinators::Definition DefineGroupsTopic(const Coordinators::Dependencies& fro
   };
   options.group.may_share_topic_lists = [&node = from.node] {
     return Has(node.metadata()->metadata, cluster::feature::kSharedTopicLists);
+  };
+  options.group.may_store_rebalances = [&node = from.node] {
+    return MayUseUnasked(node.metadata()->metadata, cluster::feature::kStoredRebalances);
   };
   auto create = [from, options, all, topics = NodeTopics(from.node)](
                     std::shared_ptr<broker::Partition> log, Term term,

@@ -72,6 +72,8 @@ Group::Group(const GroupRecord& stored, const GroupOptions& options, GroupStore&
     order_.push_back(one.id);
     Renew(member, now_ns);
   }
+  is_decided_ = true;
+  if (stored.rebalances && !members_.empty()) Prepare(now_ns);
 }
 
 // ---- checking the sender ----
@@ -255,7 +257,14 @@ void Group::Replace(const std::string& old_id, JoinRequest request, int64_t now_
 
   Update(member, std::move(request));
   if (!keeps_assignment || ChooseProtocol() != protocol_) {
-    return Wait(member, now_ns, std::move(done));
+    // A coordinator that knew only the old id would fence the member.
+    auto answer_when_stored = [this, then = std::move(done)](const JoinAnswer& answer) mutable {
+      if (answer.error != ErrorCode::kNone) return then({.error = answer.error});
+      AwaitStored([answer, tell = std::move(then)](ErrorCode error) mutable {
+        tell(error == ErrorCode::kNone ? answer : JoinAnswer{.error = error});
+      });
+    };
+    return Wait(member, now_ns, std::move(answer_when_stored));
   }
 
   Renew(member, now_ns);
@@ -269,7 +278,7 @@ void Group::Replace(const std::string& old_id, JoinRequest request, int64_t now_
     }
   }
   store_.Keep(*this, [answer = std::move(answer), done = std::move(done)](ErrorCode error) mutable {
-    done(error == ErrorCode::kNone ? answer : JoinAnswer{.error = error, .member = answer.member});
+    done(error == ErrorCode::kNone ? answer : JoinAnswer{.error = error});
   });
 }
 
@@ -307,6 +316,7 @@ void Group::Prepare(int64_t now_ns) {
   initial_ = state_ == GroupState::kEmpty && options_.initial_delay_ms > 0;
   if (initial_) deadline_ns_ = std::min(latest_ns_, now_ns + options_.initial_delay_ms * kNsPerMs);
   newcomers_ = false;
+  is_decided_ = false;
   state_ = GroupState::kPreparing;
   LookAt(deadline_ns_);
 }
@@ -381,7 +391,30 @@ void Group::BecomeEmpty() {
   state_ = GroupState::kEmpty;
   protocol_.clear();
   leader_.clear();
-  store_.Keep(*this, [](ErrorCode /*error*/) {});
+  // Another kind of group may replace an empty one, so no later record may follow.
+  store_.Keep(*this, [waiting = std::exchange(awaiting_store_, {})](ErrorCode error) mutable {
+    for (StoredDone& done : waiting) done(error);
+  });
+}
+
+void Group::AwaitStored(StoredDone done) {
+  if (members_.empty()) {
+    return generation_ == 0 ? done(ErrorCode::kNone) : store_.Keep(*this, std::move(done));
+  }
+  if (!options_.MayStoreRebalances()) return done(ErrorCode::kNone);
+
+  awaiting_store_.push_back(std::move(done));
+  if (!is_storing_) StoreForWaiting();
+}
+
+// A record has all members, so thousands that leave together must not write one each.
+void Group::StoreForWaiting() {
+  is_storing_ = true;
+  store_.Keep(*this, [this, waiting = std::exchange(awaiting_store_, {})](ErrorCode error) mutable {
+    for (StoredDone& done : waiting) done(error);
+    is_storing_ = false;
+    if (!awaiting_store_.empty()) StoreForWaiting();
+  });
 }
 
 // ---- the leader's decision ----
@@ -420,6 +453,7 @@ void Group::Decide(const SyncRequest& request) {
   if (bytes > options_.max_record_bytes / 2) {
     return std::exchange(members_.at(leader_).sync, nullptr)({.error = ErrorCode::kGroupFull});
   }
+  is_decided_ = true;
   store_.Keep(*this, [this, generation = generation_](ErrorCode error) {
     // Members that are told of an error join again.
     if (error != ErrorCode::kNone) return Dismiss(error);
@@ -532,6 +566,7 @@ void Group::Dismiss(ErrorCode error) {
     if (member.join) std::exchange(member.join, nullptr)({.error = error, .member = id});
     if (member.sync) std::exchange(member.sync, nullptr)({.error = error});
   }
+  for (StoredDone& done : std::exchange(awaiting_store_, {})) done(error);
 }
 
 GroupRecord Group::Record(int64_t now_ms) const {
@@ -543,6 +578,7 @@ GroupRecord Group::Record(int64_t now_ms) const {
                      .stored_ms = now_ms};
   for (const auto& [id, member] : members_) record.members.push_back(member.stored);
   if (!withheld_.empty() && !members_.empty()) record.withheld = withheld_;
+  if (!is_decided_ && !members_.empty()) record.rebalances.emplace(true);
   return record;
 }
 

@@ -54,8 +54,11 @@ struct GroupOptions {
   std::function<cluster::GroupSettings(const std::string& group)> settings_of = {};
   // True if every node can read a SharedListsRecord. Empty: none can.
   std::function<bool()> may_share_topic_lists = {};
+  // True if every node knows GroupRecord::rebalances. Empty: none does.
+  std::function<bool()> may_store_rebalances = {};
 
   bool MayShareTopicLists() const { return may_share_topic_lists && may_share_topic_lists(); }
+  bool MayStoreRebalances() const { return may_store_rebalances && may_store_rebalances(); }
 };
 
 class Group final : public AnyGroup {
@@ -71,6 +74,7 @@ class Group final : public AnyGroup {
   void Sync(const SyncRequest& request, int64_t now_ns, SyncDone done) override;
   ErrorCode Heartbeat(const MemberRef& who, int64_t now_ns) override;
   ErrorCode Leave(const MemberRef& who, int64_t now_ns) override;
+  void AwaitStored(StoredDone done) override;
   // Also renews the member's session.
   ErrorCode MayCommit(const MemberRef& who, int64_t now_ns) override;
   void Dismiss(ErrorCode error) override;
@@ -146,6 +150,7 @@ class Group final : public AnyGroup {
   void BecomeEmpty();
   void Decide(const SyncRequest& request);
   void BecomeStable();
+  void StoreForWaiting();
 
   const std::string id_;
   const GroupOptions& options_;
@@ -166,6 +171,9 @@ class Group final : public AnyGroup {
   int64_t latest_ns_ = 0;           // the latest end of a new group's initial wait
   bool initial_ = false;            // the group was empty until now
   bool newcomers_ = false;          // a member has joined since the last Look
+  bool is_decided_ = false;         // the members have the assignments of this generation
+  bool is_storing_ = false;         // for earlier calls of AwaitStored
+  std::vector<StoredDone> awaiting_store_;  // these calls share the next record
   int64_t next_poll_ns_ = 0;
   SharedTopics shared_topics_;
   SubscriptionSizes sizes_;            // of members_

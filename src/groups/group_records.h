@@ -76,6 +76,8 @@ struct GroupRecord {
   std::vector<GroupMember> members;
   // The assignments lack these topics, because a restore held them.
   kafka::Tagged<std::vector<std::string>> withheld = {};
+  // Present if the members have no valid assignments. Requires feature level 9.
+  kafka::Tagged<bool> rebalances = {};
 
   static void Fields(auto& self, auto& v) {
     v("id", self.id);
@@ -86,6 +88,7 @@ struct GroupRecord {
     v("stored_ms", self.stored_ms);
     v("members", self.members);
     v("withheld", self.withheld, kafka::FieldRule().Tag(0));
+    v("rebalances", self.rebalances, kafka::FieldRule().Tag(1));
   }
   friend bool operator==(const GroupRecord& a, const GroupRecord& b);
 };

@@ -82,7 +82,10 @@ void AnswerCall(Coordinator& coordinator, const HeartbeatCall& call,
 }
 
 void AnswerCall(Coordinator& coordinator, const LeaveCall& call, AnswerDone<LeaveCall> respond) {
-  respond(Outcome{coordinator.Leave(call.group, call.who)});
+  const ErrorCode left = coordinator.Leave(call.group, call.who);
+  if (left != ErrorCode::kNone) return respond(Outcome{left});
+  coordinator.AwaitMembersStored(
+      call.group, [then = std::move(respond)](ErrorCode error) mutable { then(Outcome{error}); });
 }
 
 void AnswerCall(Coordinator& coordinator, CommitCall call, AnswerDone<CommitCall> respond) {

@@ -363,6 +363,40 @@ TEST_F(GroupTest, WaitsForASlowDiskWithoutLookingAllTheTime) {
   EXPECT_EQ(synced_["a"].assignment, "all");
 }
 
+TEST_F(GroupTest, AStaticMemberLearnsItsNewIdOnlyWhenItIsStored) {
+  options_.may_store_rebalances = [] { return true; };
+  Join("a", RequestOf("", "pod"));
+  Sync("a", {{RefOf("a").member, "0"}});
+  store_.at_once = false;
+  Join("next", RequestOf("", "pod", "payments"));
+  EXPECT_FALSE(joined_.contains("next"));
+  std::exchange(store_.waiting, nullptr)(ErrorCode::kNone);
+
+  MemberRef next = RefOf("next");
+  next.instance = "pod";
+  Group successor(store_.stored, options_, store_, random_, now_ns_);
+  EXPECT_EQ(successor.Heartbeat(next, now_ns_), ErrorCode::kRebalanceInProgress);
+  EXPECT_EQ(successor.Heartbeat({.member = RefOf("a").member, .instance = "pod"}, now_ns_),
+            ErrorCode::kFencedInstance);
+}
+
+TEST_F(GroupTest, ALeaveSurvivesTheCoordinator) {
+  options_.may_store_rebalances = [] { return true; };
+  BecomeStable();
+  store_.at_once = false;
+  const int records = store_.count;
+  int answers = 0;
+  ASSERT_EQ(group_.Leave(RefOf("b"), now_ns_), ErrorCode::kNone);
+  for (int i = 0; i < 10; ++i) group_.AwaitStored([&](ErrorCode /*error*/) { ++answers; });
+  EXPECT_EQ(answers, 0);
+  while (store_.waiting) std::exchange(store_.waiting, nullptr)(ErrorCode::kNone);
+  EXPECT_EQ(std::pair(answers, store_.count), std::pair(10, records + 2));
+
+  Group successor(store_.stored, options_, store_, random_, now_ns_);
+  EXPECT_EQ(successor.Heartbeat(RefOf("a"), now_ns_), ErrorCode::kRebalanceInProgress);
+  EXPECT_EQ(successor.Heartbeat(RefOf("b"), now_ns_), ErrorCode::kUnknownMember);
+}
+
 TEST_F(GroupTest, TheLastToLeaveLeavesItEmpty) {
   BecomeStable();
   EXPECT_EQ(group_.Leave(RefOf("a"), now_ns_), ErrorCode::kNone);

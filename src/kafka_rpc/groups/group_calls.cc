@@ -240,17 +240,24 @@ void Handle(const Services& services, const CallPtr& call, kafka::LeaveGroupRequ
                                   Coordinator* coordinator, ErrorCode error) {
     kafka::LeaveGroupResponse response;
     response.error = Code(error);
+    if (coordinator == nullptr) return call->Answer(response);
+
+    bool has_left = false;
     for (const auto& member : members) {
-      if (coordinator == nullptr) break;
       const ErrorCode left =
           coordinator->Leave(group, {.member = std::string(member.member),
                                      .instance = std::string(member.instance.value_or(""))});
       response.members.push_back(
           {.member = member.member, .instance = member.instance, .error = Code(left)});
+      has_left = has_left || left == ErrorCode::kNone;
     }
-    if (call->header().version < 3 && coordinator != nullptr)
-      response.error = response.members.front().error;
-    call->Answer(response);
+    if (call->header().version < 3) response.error = response.members.front().error;
+    if (!has_left) return call->Answer(response);
+
+    coordinator->AwaitMembersStored(group, [call, response](ErrorCode stored) {
+      const bool is_stored = stored == ErrorCode::kNone;
+      call->Answer(is_stored ? response : kafka::LeaveGroupResponse{.error = Code(stored)});
+    });
   });
 }
 

@@ -95,6 +95,7 @@ inline constexpr Feature kLeaderRacks{8, "preferred racks for leaders"};
 inline constexpr Feature kArchivedEnds{8, "recording how far the archive reaches"};
 inline constexpr Feature kTimeFailures{9, "jobs that fail by their delivery time"};
 inline constexpr Feature kSecurityMode{9, "a stored security mode"};
+inline constexpr Feature kStoredRebalances{9, "storing a group during its rebalance"};
 }  // namespace feature
 
 // The feature with the higher level; `a` if the levels are equal.
