@@ -140,7 +140,7 @@ void ToErrorMessage(const absl::Status& status, logapi::v1::Error& error) {
 
 absl::Status FromErrorMessage(const logapi::v1::Error& error) {
   absl::Status result(CanonicalCode(error.code()), error.message());
-  if (error.reason().empty()) return result;
+  if (error.reason().empty() && error.metadata().empty()) return result;
   return base::WithErrorInfo(
       result, base::ErrorInfo{error.reason(), {error.metadata().begin(), error.metadata().end()}});
 }

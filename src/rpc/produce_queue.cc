@@ -97,6 +97,9 @@ void ProduceQueue::Answer(uint64_t sequence, Result result) {
   slot.state = State::kAnswered;
   slot.result = std::move(result);
   --under_way_;
+  if (slot.errors == Errors::kInBand && !slot.result.ok() && MayBeStored(slot.result)) {
+    slot.result = base::WithUnknownOutcome(slot.result.status());
+  }
 
   if (slot.result.ok()) NoteSuccess(slot);
   if (slot.has_failed()) {

@@ -99,6 +99,10 @@ TEST(ProduceQueueTest, AnErrorInBandIsAResponse) {
   const auto response = queue.TakeResponse();
   EXPECT_EQ(response.value_or(Stored()).status(), Overloaded());
   EXPECT_TRUE(queue.wants_request());
+
+  queue.Add(RequestFor(1), Errors::kInBand);
+  queue.Answer(TakeAppends(queue).at(0).sequence, absl::UnavailableError("the link is lost"));
+  EXPECT_TRUE(EndsUnknown(queue.TakeResponse().value_or(Stored()).status()));
 }
 
 TEST(ProduceQueueTest, ALostConnectionToTheLeaderHasAnUnknownOutcome) {
