@@ -388,7 +388,8 @@ class CAIRN_EXPORT Admin {
   absl::StatusOr<AccessPolicyInfo> GetAccessPolicy();
   // For all nodes at once. `expected_version`: only if that one is set now. The answer has no
   // texts. Errors: INVALID_ARGUMENT with the line that is wrong; FAILED_PRECONDITION when the
-  // caller could not set another one afterwards, or as `unenforced` says; ABORTED when another version is set.
+  // caller could not set another one afterwards, or as `unenforced` says; ABORTED when another
+  // version is set.
   absl::StatusOr<AccessPolicyInfo> SetAccessPolicy(const std::string& model,
                                                    const std::string& policy,
                                                    std::optional<uint64_t> expected_version = {},
@@ -414,7 +415,8 @@ class CAIRN_EXPORT Admin {
   // later applies the whole change or nothing, up to 50,000 rules in each list. Returns whether the
   // node that answered uses ACL rules. Errors: INVALID_ARGUMENT; FAILED_PRECONDITION at a limit, or
   // with MIXED_VERSIONS, also of SetQuota; FAILED_PRECONDITION as `unenforced` says.
-  absl::StatusOr<bool> ChangeAcls(const std::vector<Acl>& add, const std::vector<Acl>& remove = {}, Unenforced unenforced = Unenforced::kReject);
+  absl::StatusOr<bool> ChangeAcls(const std::vector<Acl>& add, const std::vector<Acl>& remove = {},
+                                  Unenforced unenforced = Unenforced::kReject);
   absl::StatusOr<std::vector<QuotaInfo>> ListQuotas();
   // Sets limits by their keys, or removes them (nullopt). The entity keeps its other limits.
   absl::Status SetQuota(const QuotaEntity& entity,

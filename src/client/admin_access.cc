@@ -31,7 +31,8 @@ absl::StatusOr<AccessPolicyInfo> Admin::GetAccessPolicy() {
 
 absl::StatusOr<AccessPolicyInfo> Admin::SetAccessPolicy(const std::string& model,
                                                         const std::string& policy,
-                                                        std::optional<uint64_t> expected_version, Unenforced unenforced) {
+                                                        std::optional<uint64_t> expected_version,
+                                                        Unenforced unenforced) {
   v1::SetAccessPolicyRequest request;
   request.set_stage(unenforced == Unenforced::kStage);
   request.set_model(model);
@@ -102,8 +103,8 @@ absl::StatusOr<AclsInfo> Admin::ListAcls() {
   return info;
 }
 
-absl::StatusOr<bool> Admin::ChangeAcls(const std::vector<Acl>& add,
-                                       const std::vector<Acl>& remove, Unenforced unenforced) {
+absl::StatusOr<bool> Admin::ChangeAcls(const std::vector<Acl>& add, const std::vector<Acl>& remove,
+                                       Unenforced unenforced) {
   const auto write = [](const Acl& from, v1::Acl& to) {
     to.set_resource(from.resource);
     to.set_name(from.name);

@@ -166,13 +166,13 @@ class Group final : public AnyGroup {
   std::map<std::string, std::string> ids_;  // of static members, by instance
   std::map<std::string, int64_t>
       expected_ns_;  // ids that were given out and have not joined yet, with their deadlines
-  std::vector<std::string> order_;  // of joining; the first member is asked to lead
-  int64_t deadline_ns_ = 0;         // of this phase; late members are removed
-  int64_t latest_ns_ = 0;           // the latest end of a new group's initial wait
-  bool initial_ = false;            // the group was empty until now
-  bool newcomers_ = false;          // a member has joined since the last Look
-  bool is_decided_ = false;         // the members have the assignments of this generation
-  bool is_storing_ = false;         // for earlier calls of AwaitStored
+  std::vector<std::string> order_;          // of joining; the first member is asked to lead
+  int64_t deadline_ns_ = 0;                 // of this phase; late members are removed
+  int64_t latest_ns_ = 0;                   // the latest end of a new group's initial wait
+  bool initial_ = false;                    // the group was empty until now
+  bool newcomers_ = false;                  // a member has joined since the last Look
+  bool is_decided_ = false;                 // the members have the assignments of this generation
+  bool is_storing_ = false;                 // for earlier calls of AwaitStored
   std::vector<StoredDone> awaiting_store_;  // these calls share the next record
   int64_t next_poll_ns_ = 0;
   SharedTopics shared_topics_;

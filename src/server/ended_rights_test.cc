@@ -172,7 +172,8 @@ TEST_F(EndedRightsTest, AMemberThatMayNoMoreIsNotLetIntoItsGroup) {
 class RevokedNodeTest : public ClusterFixture {
  protected:
   RevokedNodeTest()
-      : authority_(security::MakeAuthority("cairn test CA", now_s_ - kDayS, now_s_ + kDayS).value()) {
+      : authority_(
+            security::MakeAuthority("cairn test CA", now_s_ - kDayS, now_s_ + kDayS).value()) {
     Write("ca.pem", authority_.certificate);
     Revoke({});
   }

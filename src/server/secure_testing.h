@@ -35,8 +35,8 @@ m = r.sub == p.sub && r.obj == p.obj && r.act == p.act
 class SecureFixture : public ServerFixture {
  protected:
   SecureFixture()
-      : authority_(
-            security::MakeAuthority("cairn test CA", now_s_ - 2 * kDayS, now_s_ + 90 * kDayS).value()) {
+      : authority_(security::MakeAuthority("cairn test CA", now_s_ - 2 * kDayS, now_s_ + 90 * kDayS)
+                       .value()) {
     Write("ca.pem", authority_.certificate);
     node_ = Issue(NodeRequest("node-1"));
     Write("model.conf", kTestModel);

@@ -50,7 +50,7 @@ struct ServerConfig {
   std::string rack;                   // replicas of a partition go to different racks
   int64_t election_timeout_ms = consensus::RaftTimeouts{}.election_ms;
   int64_t heartbeat_ms = consensus::RaftTimeouts{}.heartbeat_ms;
-  bool insecure = false;  // listen beyond loopback without TLS
+  bool insecure = false;              // listen beyond loopback without TLS
   bool ignore_security_mode = false;  // run with less security than the cluster requires
 
   // PEM files; "" for none.

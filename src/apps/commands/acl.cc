@@ -196,8 +196,9 @@ absl::Status Get(Admin& admin, const AclFlags& flags) {
 
 absl::Status Set(Admin& admin, const AclFlags& flags) {
   CAIRN_ASSIGN_OR_RETURN(const PolicyTexts texts, ReadTexts(flags));
-  CAIRN_ASSIGN_OR_RETURN(const AccessPolicyInfo info,
-                         admin.SetAccessPolicy(texts.model, texts.policy, flags.expected_version, flags.unenforced));
+  CAIRN_ASSIGN_OR_RETURN(
+      const AccessPolicyInfo info,
+      admin.SetAccessPolicy(texts.model, texts.policy, flags.expected_version, flags.unenforced));
   WarnOfOtherNodes(admin);
   if (flags.client.output == OutputFormat::kJson) {
     Print({{"version", info.version}, {"in_use", info.in_use}});

@@ -171,7 +171,8 @@ void AddRuleWords(CLI::App& command, AclWords& words) {
 
 }  // namespace
 
-absl::Status AddAclRules(Admin& admin, const std::vector<AclRule>& rules, Unenforced unenforced, OutputFormat output) {
+absl::Status AddAclRules(Admin& admin, const std::vector<AclRule>& rules, Unenforced unenforced,
+                         OutputFormat output) {
   CAIRN_ASSIGN_OR_RETURN(const bool in_use, admin.ChangeAcls(AllToApi(rules), {}, unenforced));
   PrintAclRules(rules, "added: ", in_use, output);
   return absl::OkStatus();

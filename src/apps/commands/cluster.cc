@@ -24,9 +24,9 @@
 #include "base/strings.h"
 #include "broker/restore_hold.h"
 #include "cairn/admin.h"
-#include "cluster/plan/settings/security_mode.h"
 #include "cairn/group_admin.h"
 #include "cluster/plan/next_step.h"
+#include "cluster/plan/settings/security_mode.h"
 #include "restore/holds.h"
 #include "restore/stalled_groups.h"
 
@@ -254,7 +254,8 @@ absl::Status SetSettings(Admin& admin, const ClusterFlags& flags) {
                 {"disk_high_percent", settings.disk_high_percent}};
   for (const auto& [name, value] : settings.by_name) {
     // `cairn cluster balance` shows the pause.
-    const bool is_omitted = name == "balance_paused" || (name.starts_with("requires_") && value == 0);
+    const bool is_omitted =
+        name == "balance_paused" || (name.starts_with("requires_") && value == 0);
     if (!is_omitted || flags.settings.by_name.contains(name)) shown[name] = value;
   }
   if (flags.client.output == OutputFormat::kJson) {

@@ -107,8 +107,8 @@ class PlanRunner {
 
 }  // namespace
 
-std::vector<absl::Status> ApplyPlan(const std::shared_ptr<Client>& client,
-                                    const state::Plan& plan, Unenforced unenforced) {
+std::vector<absl::Status> ApplyPlan(const std::shared_ptr<Client>& client, const state::Plan& plan,
+                                    Unenforced unenforced) {
   PlanRunner runner(client, plan, unenforced);
   std::vector<absl::Status> results;
   for (const state::Change& change : plan.changes) {

@@ -13,6 +13,7 @@ namespace cairn::apps {
 
 // Returns the result of each change. A rejected change does not stop the others, but an unreachable
 // cluster does. All ACL changes are one request, so they apply together or not at all.
-std::vector<absl::Status> ApplyPlan(const std::shared_ptr<Client>& client, const state::Plan& plan, Unenforced unenforced = Unenforced::kReject);
+std::vector<absl::Status> ApplyPlan(const std::shared_ptr<Client>& client, const state::Plan& plan,
+                                    Unenforced unenforced = Unenforced::kReject);
 
 }  // namespace cairn::apps

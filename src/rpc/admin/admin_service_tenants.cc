@@ -60,14 +60,16 @@ absl::Status CheckDenialsAreEnforced(const ServiceContext& context,
 
   const auto view = context.node.metadata();
   const NodeId self = context.node.id();
-  const NodeId open = context.security.uses_acls()
-                          ? FindNodeLacking(view->metadata, cluster::protection::kAuthorization, self)
-                          : self;
+  const NodeId open =
+      context.security.uses_acls()
+          ? FindNodeLacking(view->metadata, cluster::protection::kAuthorization, self)
+          : self;
   if (open == NodeId()) return absl::OkStatus();
   return absl::FailedPreconditionError(base::StrCat(
       view->metadata.NodeText(open),
       " does not use ACL rules, so a rule that denies would have no effect there; start all nodes "
-      "with acl_rules, or store the rules in advance with --stage of `cairn acl` or `cairn apply`"));
+      "with acl_rules, or store the rules in advance with --stage of `cairn acl` or `cairn "
+      "apply`"));
 }
 
 absl::StatusOr<cluster::SetQuota> ReadQuotaChange(const v1::SetQuotaRequest& request) {

@@ -82,8 +82,8 @@ struct ClusterSetting {
   bool in_api = true;  // clients may read and change it
 };
 
-constexpr ClusterSetting<bool> SecuritySetting(const char* name, bool ClusterSettings::* value,
-                                               std::optional<bool> ChangeSettings::* change) {
+constexpr ClusterSetting<bool> SecuritySetting(const char* name, bool ClusterSettings::*value,
+                                               std::optional<bool> ChangeSettings::*change) {
   return {name, value, change, false, true, feature::kSecurityMode};
 }
 
@@ -133,9 +133,12 @@ inline constexpr std::tuple kClusterSettings = {
                             .high = kMaxScrubIntervalMs,
                             .feature = feature::kVerification},
     SecuritySetting("requires_tls", &ClusterSettings::requires_tls, &ChangeSettings::requires_tls),
-    SecuritySetting("requires_peer_tls", &ClusterSettings::requires_peer_tls, &ChangeSettings::requires_peer_tls),
-    SecuritySetting("requires_logins", &ClusterSettings::requires_logins, &ChangeSettings::requires_logins),
-    SecuritySetting("requires_authorization", &ClusterSettings::requires_authorization, &ChangeSettings::requires_authorization),
+    SecuritySetting("requires_peer_tls", &ClusterSettings::requires_peer_tls,
+                    &ChangeSettings::requires_peer_tls),
+    SecuritySetting("requires_logins", &ClusterSettings::requires_logins,
+                    &ChangeSettings::requires_logins),
+    SecuritySetting("requires_authorization", &ClusterSettings::requires_authorization,
+                    &ChangeSettings::requires_authorization),
 };
 
 // Calls `visit(row)` for each row of the table, in order.

@@ -35,8 +35,8 @@ struct Protection {
   SecurityMode bit;
   std::string_view name;           // its cluster setting is "requires_NAME"
   std::string_view node_settings;  // that provide it
-  bool ClusterSettings::* is_required;
-  std::optional<bool> ChangeSettings::* change;
+  bool ClusterSettings::*is_required;
+  std::optional<bool> ChangeSettings::*change;
 };
 
 inline constexpr std::array kProtections = {
