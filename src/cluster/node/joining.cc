@@ -348,7 +348,7 @@ void Joining::GreetOthers() {
 
 absl::Status Joining::CheckNewNode(const JoinRequest& join) const {
   CAIRN_RETURN_IF_ERROR(core_.gate->CheckCaughtUp());
-  const auto view = core_.gate->newest();
+  const auto view = core_.metadata();
   if (view->metadata.cluster_id.is_nil()) return absl::UnavailableError("the cluster is forming");
   CAIRN_RETURN_IF_ERROR(CheckSecurity(view->metadata.settings, join.security));
 
