@@ -7,6 +7,10 @@
 #include "cairn/admin.h"
 #include "security/acl/acl_rule.h"
 
+namespace CLI {
+class Option;
+}  // namespace CLI
+
 namespace cairn::apps {
 
 void AddAclRuleCommands(CLI::App& acl, Chosen& chosen);
