@@ -7,6 +7,7 @@
 #include <array>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_split.h"
 #include "base/items.h"
@@ -65,16 +66,29 @@ bool IsForAudience(const Json& claims, const Issuer& trusted) {
   return std::ranges::find_first_of(named, trusted.audiences) != named.end();
 }
 
-// All people share the console's client, so a claim that names the client cannot name them.
+// Whether the token's subject is `client` itself, and not a person who logged in through it.
+bool IsClientsOwnToken(const Json& claims, const std::string& client) {
+  // RFC 9068, section 2.2.
+  if (TextAt(claims, "sub") == client) return true;
+  // Keycloak's subject is a user that it creates for the client.
+  return TextAt(claims, "preferred_username") == "service-account-" + absl::AsciiStrToLower(client);
+}
+
+// Many people share one client, so a claim that names the client cannot name them.
 std::string SubjectClaimOf(const Json& claims, const Issuer& trusted) {
-  if (trusted.console_client_id.empty()) return trusted.subject_claim;
   const auto names_console = [&](const std::string& claim) {
-    return TextsOf(FindClaim(claims, claim)) == std::vector{trusted.console_client_id};
+    return !trusted.console_client_id.empty() &&
+           TextsOf(FindClaim(claims, claim)) == std::vector{trusted.console_client_id};
   };
-  const bool is_shared = names_console(trusted.subject_claim);
+  const std::string client = std::ranges::contains(kClientClaims, trusted.subject_claim)
+                                 ? TextAt(claims, trusted.subject_claim.c_str())
+                                 : "";
+  const bool is_through_client = !client.empty() && !IsClientsOwnToken(claims, client);
+  const bool is_shared = is_through_client || names_console(trusted.subject_claim);
   if (trusted.console_subject_claim.empty()) return is_shared ? "sub" : trusted.subject_claim;
-  const bool of_console = is_shared || std::ranges::any_of(kClientClaims, names_console);
-  return of_console ? trusted.console_subject_claim : trusted.subject_claim;
+
+  const bool is_person = is_shared || std::ranges::any_of(kClientClaims, names_console);
+  return is_person ? trusted.console_subject_claim : trusted.subject_claim;
 }
 
 // A deny rule may name a group, so groups that cannot be read must not count as none.

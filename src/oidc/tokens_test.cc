@@ -240,7 +240,23 @@ TEST_F(TokensTest, PeopleAtTheConsoleHaveTheirOwnNames) {
   EXPECT_EQ(LogIn(person).user, "17");
   Configure("subject_claim: azp, console_client_id: console, console_subject_claim: email");
   EXPECT_EQ(LogIn(person).user, "ann@a");
-  EXPECT_EQ(LogIn({{"azp", "billing"}, {"email", "ann@a"}}).user, "billing");
+  EXPECT_EQ(LogIn({{"azp", "billing"}, {"sub", "billing"}, {"email", "ann@a"}}).user, "billing");
+}
+
+TEST_F(TokensTest, APersonIsNotNamedAfterTheClientOfTheLogin) {
+  for (const std::string claim : {"azp", "client_id", "cid", "appid"}) {
+    Configure("subject_claim: " + claim);
+    const auto user_of = [&](const char* subject, const char* name) {
+      return LogIn({{claim, "Shop"}, {"sub", subject}, {"preferred_username", name}}).user;
+    };
+    EXPECT_EQ(user_of("17", "ann"), "17");
+    EXPECT_EQ(user_of("17", "service-account-billing"), "17");
+    EXPECT_EQ(user_of("18", "service-account-shop"), "Shop");
+    EXPECT_EQ(user_of("Shop", ""), "Shop");
+    EXPECT_THAT(Rejection(key_.Sign(Claims({{claim, "Shop"}, {"sub", nullptr}}))),
+                HasSubstr("no valid user name in its claim sub"));
+    EXPECT_THAT(Rejection(key_.Sign(Claims({{"sub", "17"}}))), HasSubstr("its claim " + claim));
+  }
 }
 
 TEST_F(TokensTest, FindsGroupsBelowNamesWithDots) {

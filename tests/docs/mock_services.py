@@ -42,7 +42,9 @@ def new_token():
     claims = {
         "iss": ISSUER,
         "aud": "cairn",
+        "sub": "5f0c9a52-3b1e-4d7a-9c64-2e8b7d1a0f33",
         "azp": "shop",
+        "preferred_username": "service-account-shop",
         "exp": int(time.time()) + TOKEN_LIFETIME_S,
         "realm_access": {"roles": ["sellers"]},
     }

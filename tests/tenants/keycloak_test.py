@@ -4,6 +4,7 @@ Then the node restarts while Keycloak is down. CLIENTS is the directory that tes
 """
 
 import base64
+import copy
 import json
 import re
 import signal
@@ -32,6 +33,7 @@ def service(name, lifetime_s):
         "clientId": name,
         "secret": "secret",
         "serviceAccountsEnabled": True,
+        "directAccessGrantsEnabled": True,
         "protocolMappers": [audience],
         "attributes": {"access.token.lifespan": str(lifetime_s)},
     }
@@ -63,7 +65,15 @@ class Keycloak:
                         "enabled": True,
                         "serviceAccountClientId": "shop",
                         "realmRoles": [ROLE],
-                    }
+                    },
+                    {
+                        "username": "ann",
+                        "enabled": True,
+                        "email": "ann@company.example",
+                        "firstName": "Ann",
+                        "lastName": "Lee",
+                        "credentials": [{"type": "password", "value": "secret"}],
+                    },
                 ],
             },
         )
@@ -122,6 +132,21 @@ def part_of(token, index):
     return json.loads(base64.urlsafe_b64decode(token.split(".")[index] + "=="))
 
 
+def check_that_a_person_is_not_the_client(keycloak, lab, node):
+    token = keycloak.obtain(
+        keycloak.token_url,
+        grant_type="password",
+        client_id="operator",
+        client_secret="secret",
+        username="ann",
+        password="secret",
+    )
+    person = copy.copy(node)
+    person.login = ("--token-file", lab.write("person", token))
+    person.fails("topic", "create", "payments", saying=f"kc-{part_of(token, 1)['sub']} not permitted")
+    print("a person who logs in through a super user's client has a name of their own")
+
+
 def main(cairn, installed):
     installed = Path(installed).resolve()
     with tempfile.TemporaryDirectory() as scratch, Lab(cairn, scratch) as lab:
@@ -146,6 +171,7 @@ def main(cairn, installed):
             ),
             "the rule is set",
         )
+        check_that_a_person_is_not_the_client(keycloak, lab, node)
         programs = {
             "java": ["java", "-cp", f"{installed}/mvn/*", str(HERE / "TokenClient.java")],
             "librdkafka": [f"{installed}/python3/bin/python", str(HERE / "token_client.py")],
