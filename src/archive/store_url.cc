@@ -8,11 +8,11 @@
 #include "base/strings.h"
 #include "cloud/aws_endpoints.h"
 #include "cloud/azure.h"
-#include "cloud/bucket_url.h"
 #include "cloud/credential_chain.h"
 #include "cloud/google.h"
 #include "cloud/s3_store.h"
 #include "env/directory_store.h"
+#include "env/url.h"
 
 namespace cairn::archive {
 namespace {
@@ -49,7 +49,7 @@ absl::Status CheckEndpoint(const std::string& endpoint, bool insecure) {
   if ((!plain && !TakeScheme(rest, kHttps)) || rest.empty() || rest.front() == '/') {
     return Unfit("the store's endpoint", endpoint, "https://HOST[:PORT]");
   }
-  if (!insecure && !cloud::IsProtected(endpoint)) {
+  if (!insecure && !env::IsProtectedUrl(endpoint)) {
     return absl::InvalidArgumentError(
         base::StrCat("the store's endpoint ", endpoint,
                      " is not encrypted, so records could be read in transit; use https://"));

@@ -13,6 +13,7 @@
 #include "cloud/answers.h"
 #include "cloud/bucket_url.h"
 #include "cloud/refusal.h"
+#include "env/url.h"
 
 namespace cairn::cloud {
 namespace {
@@ -63,7 +64,7 @@ absl::StatusOr<std::string> CloudSettings::CheckUrl(std::string url,
                                                     const std::string& what) const {
   if (!url.contains("://") || url.contains('?'))
     return absl::InvalidArgumentError(what + " must be https://HOST[:PORT][/PATH]");
-  if (!insecure && !IsProtected(url))
+  if (!insecure && !env::IsProtectedUrl(url))
     return absl::InvalidArgumentError(what + " is not encrypted; use https://");
   while (url.ends_with('/')) url.pop_back();
   return url;

@@ -3,6 +3,7 @@
 #include "absl/strings/match.h"
 #include "base/strings.h"
 #include "cloud/bucket_url.h"
+#include "env/url.h"
 
 namespace cairn::cloud {
 namespace {
@@ -19,7 +20,7 @@ bool UsesDualStack(const AwsEnvironment& environment, const Profile& profile) {
 }
 
 std::string WithBucketInHost(std::string endpoint) {
-  const std::string_view host = HostOf(endpoint);
+  const std::string_view host = env::HostOfUrl(endpoint);
   const bool is_address =
       host.contains(':') || host.find_first_not_of("0123456789.") == std::string_view::npos;
   const size_t scheme = endpoint.find("://");

@@ -4,9 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "base/strings.h"
-#include "env/host_port.h"
 
 namespace cairn::cloud {
 namespace {
@@ -52,20 +50,6 @@ UrlParts SplitUrl(std::string_view url) {
     parts.path = parts.path.substr(0, question);
   }
   return parts;
-}
-
-std::string_view HostOf(std::string_view url) {
-  if (const size_t scheme = url.find("://"); scheme != std::string_view::npos)
-    url.remove_prefix(scheme + 3);
-  url = url.substr(0, url.find_first_of("/?#"));
-  if (const size_t user = url.rfind('@'); user != std::string_view::npos)
-    url.remove_prefix(user + 1);
-  return url.starts_with('[') ? url.substr(1, url.find(']') - 1) : url.substr(0, url.find(':'));
-}
-
-bool IsProtected(std::string_view url) {
-  return absl::StartsWithIgnoreCase(base::AbslView(url), "https://") ||
-         env::IsLoopback(HostOf(url));
 }
 
 std::string EscapeForUrl(std::string_view text, bool keep_slashes) {

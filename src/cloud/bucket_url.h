@@ -25,11 +25,6 @@ struct UrlParts {
 };
 UrlParts SplitUrl(std::string_view url);
 
-// The host of a URL, without user, port and brackets. A view into `url`.
-std::string_view HostOf(std::string_view url);
-// Whether requests to the URL are encrypted or stay on this machine.
-bool IsProtected(std::string_view url);
-
 // For a name or a value in a URL, where a slash stays one when `keep_slashes`.
 std::string EscapeForUrl(std::string_view text, bool keep_slashes);
 

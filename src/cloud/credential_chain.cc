@@ -8,10 +8,10 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "cloud/aws_endpoints.h"
-#include "cloud/bucket_url.h"
 #include "cloud/credential_cache.h"
 #include "cloud/credential_process.h"
 #include "cloud/role_credentials.h"
+#include "env/url.h"
 
 namespace cairn::cloud {
 namespace {
@@ -37,7 +37,7 @@ absl::StatusOr<CredentialSource> FromWebIdentity(const AwsEnvironment& environme
     identity.ca_file = environment.CaBundle(profile);
     identity.endpoint = AmazonStsEndpoint(environment, profile, options.region);
   }
-  if (!options.insecure && !IsProtected(identity.endpoint)) {
+  if (!options.insecure && !env::IsProtectedUrl(identity.endpoint)) {
     return absl::InvalidArgumentError(
         base::StrCat("the STS endpoint ", identity.endpoint,
                      " is not encrypted, so the token could be read in transit; use https://"));
@@ -56,8 +56,8 @@ absl::StatusOr<CredentialSource> FromWebIdentity(const AwsEnvironment& environme
 
 absl::StatusOr<CredentialSource> FromContainer(const AwsEnvironment& environment,
                                                const std::string& url, env::Clock& clock) {
-  const std::string_view host = HostOf(url);
-  if (!IsProtected(url) && host != "169.254.170.2" && host != "169.254.170.23" &&
+  const std::string_view host = env::HostOfUrl(url);
+  if (!env::IsProtectedUrl(url) && host != "169.254.170.2" && host != "169.254.170.23" &&
       host != "fd00:ec2::23") {
     return absl::InvalidArgumentError(
         "the container credentials URI must use https://, a loopback address, or the address of "

@@ -2,7 +2,7 @@ cairn_layer(env EXCEPTIONS
   SOURCES asio_datagram.cc asio_network.cc descriptor_sink.cc directory_store.cc event_loop.cc file_reaper.cc file_sink.cc files.cc
           host_port.cc limited_file_system.cc line_log.cc list_all.cc lmdb_pages.cc lmdb_store.cc missing_mount.cc new_name.cc object_store.cc
           overlay_file_system.cc ownership.cc posix_error.cc posix_file.cc posix_file_system.cc posix_lock.cc posix_owner.cc resolve.cc resolver.cc sync_pool.cc system_clock.cc
-          system_random.cc task_thread.cc text_file.cc timer_queue.cc waiting.cc worker_pool.cc blocking_connection.cc
+          system_random.cc task_thread.cc text_file.cc timer_queue.cc url.cc waiting.cc worker_pool.cc blocking_connection.cc
   DEPENDS cairn::base absl::flat_hash_map absl::status absl::statusor absl::strings absl::inlined_vector
           absl::any_invocable absl::function_ref Boost::headers PkgConfig::lmdb Threads::Threads)
 # Asio's fences are beyond ThreadSanitizer (gcc refuses them); its mutexes order the same memory.

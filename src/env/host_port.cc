@@ -1,5 +1,7 @@
 #include "env/host_port.h"
 
+#include <arpa/inet.h>
+
 #include <charconv>
 
 #include "absl/strings/escaping.h"
@@ -45,10 +47,11 @@ absl::StatusOr<HostPort> ParseHostPort(std::string_view address) {
 }
 
 bool IsLoopback(std::string_view host) {
-  // "127.example.com" is a name like any other.
-  return host == "localhost" || host == "::1" ||
-         (host.starts_with("127.") &&
-          host.find_first_not_of("0123456789.") == std::string_view::npos);
+  if (host == "localhost" || host == "::1") return true;
+
+  // "127.example.com" and "127.0.0.256" are names, which DNS may resolve to any address.
+  in_addr address{};
+  return host.starts_with("127.") && inet_pton(AF_INET, std::string(host).c_str(), &address) == 1;
 }
 
 std::string FormatHostPort(std::string_view host, uint16_t port) {

@@ -25,5 +25,14 @@ TEST(HostPortTest, FormatsWhatItReads) {
   EXPECT_EQ(FormatHostPort("fe80::1", 65535), "[fe80::1]:65535");
 }
 
+TEST(HostPortTest, NoNameThatDnsDecidesIsLoopback) {
+  for (const char* host : {"localhost", "::1", "127.0.0.1", "127.255.3.4"}) {
+    EXPECT_TRUE(IsLoopback(host)) << host;
+  }
+  for (const char* host : {"127.example", "127.0.0.256", "127.0.0.1.5", "localhost.example", ""}) {
+    EXPECT_FALSE(IsLoopback(host)) << host;
+  }
+}
+
 }  // namespace
 }  // namespace cairn::env

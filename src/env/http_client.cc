@@ -13,6 +13,8 @@
 #include "base/check.h"
 #include "base/strings.h"
 #include "env/ca_bundle.h"
+#include "env/host_port.h"
+#include "env/url.h"
 
 namespace cairn::env {
 namespace {
@@ -150,7 +152,9 @@ absl::StatusOr<HttpAnswer> HttpClient::Send(const HttpRequest& request,
   if (!ca_file.empty()) handle.Set(CURLOPT_CAINFO, ca_file.c_str());
   if (!options_.cert_file.empty()) handle.Set(CURLOPT_SSLCERT, options_.cert_file.c_str());
   if (!options_.key_file.empty()) handle.Set(CURLOPT_SSLKEY, options_.key_file.c_str());
-  if (options_.bypass_proxy) handle.Set(CURLOPT_NOPROXY, "*");
+  // A request to loopback may carry credentials without TLS, so it must stay on this machine.
+  const bool is_local = IsLoopback(HostOfUrl(request.url));
+  if (options_.bypass_proxy || is_local) handle.Set(CURLOPT_NOPROXY, "*");
   if (!request.range.empty()) handle.Set(CURLOPT_RANGE, request.range.c_str());
   if (request.content != nullptr) {
     curl_off_t bytes = 0;
