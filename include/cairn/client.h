@@ -33,8 +33,8 @@ struct ClientOptions {
   // broker when it is created: also for one that is still starting. Until a call has succeeded,
   // a TLS handshake that breaks off is an error at once, because the settings may be wrong.
   int64_t timeout_ms = 30'000;
-  // Logs in with a name and a password, where brokers take them. Without TLS both cross the network
-  // in clear text. Beside a certificate the user counts.
+  // Logs in with a name and a password, where brokers take them. Beside a certificate the user
+  // counts.
   std::string user = {};
   std::string password = {};
   // The rack or zone of this application. Consumers read from a replica there, if there is one.
@@ -43,13 +43,18 @@ struct ClientOptions {
   // stream, from any thread, so it should cache its token and renew it before it expires. After an
   // error, the previous token is used.
   std::function<absl::StatusOr<std::string>()> token = {};
+  // Without TLS, a client with a password or a token calls only "localhost" and loopback addresses,
+  // and reaches the other nodes through those. This lifts the restriction, so that anyone on the
+  // network can read the password or token.
+  bool allow_plaintext_credentials = false;
 };
 
 // Thread-safe. Producers and consumers keep the connections alive that they use.
 class CAIRN_EXPORT Client {
  public:
-  // Does not connect yet. Errors: INVALID_ARGUMENT for an address that is not HOST:PORT; NOT_FOUND
-  // or PERMISSION_DENIED for TLS files that cannot be read; those of the first call of `token`.
+  // Does not connect yet. Errors: INVALID_ARGUMENT for an address that is not HOST:PORT, or that
+  // would get a password or token in plaintext; NOT_FOUND or PERMISSION_DENIED for TLS files that
+  // cannot be read; those of the first call of `token`.
   static absl::StatusOr<std::shared_ptr<Client>> Create(ClientOptions options = {});
 
   ~Client();

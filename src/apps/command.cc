@@ -18,6 +18,7 @@
 #include "base/strings.h"
 #include "base/trace_context.h"
 #include "cairn/error.h"
+#include "client/channel.h"
 #include "env/posix.h"
 #include "security/users/password_file.h"
 
@@ -124,6 +125,10 @@ void AddClientFlags(CLI::App& command, ClientFlags& flags, const char* user_flag
       ->envname("CAIRN_TOKEN_COMMAND")
       ->type_name("COMMAND")
       ->excludes(token_file);
+  command
+      .add_flag("--allow-plaintext-credentials", flags.allow_plaintext_credentials,
+                "Allow sending a password or token to non-loopback addresses without TLS")
+      ->envname("CAIRN_ALLOW_PLAINTEXT_CREDENTIALS");
   AcceptUnits(command.add_option("--timeout", flags.timeout_s, "Request timeout"),
               base::unit::kSeconds)
       ->type_name("SECONDS")
@@ -178,14 +183,18 @@ absl::StatusOr<ClientOptions> OptionsOf(const ClientFlags& flags) {
     return absl::InvalidArgumentError(
         "--addr takes HOST:PORT, not a URL: omit the scheme, and use --tls-ca-file for TLS");
   }
-  CAIRN_ASSIGN_OR_RETURN(std::string password, PasswordOf(flags));
-  return ClientOptions{.address = flags.address,
-                       .tls = flags.tls,
-                       .timeout_ms = static_cast<int64_t>(flags.timeout_s * 1000),
-                       .user = flags.user,
-                       .password = std::move(password),
-                       .rack = flags.rack,
-                       .token = TokenSourceOf(flags)};
+
+  ClientOptions options{.address = flags.address,
+                        .tls = flags.tls,
+                        .timeout_ms = static_cast<int64_t>(flags.timeout_s * 1000),
+                        .user = flags.user,
+                        .rack = flags.rack,
+                        .token = TokenSourceOf(flags),
+                        .allow_plaintext_credentials = flags.allow_plaintext_credentials};
+  CAIRN_RETURN_IF_ERROR(client::CheckLoginIsProtected(
+      options, "use --tls-ca-file, or --allow-plaintext-credentials if the cluster has no TLS"));
+  CAIRN_ASSIGN_OR_RETURN(options.password, PasswordOf(flags));
+  return options;
 }
 
 absl::StatusOr<std::shared_ptr<Client>> Connect(const ClientFlags& flags) {

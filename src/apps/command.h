@@ -30,6 +30,7 @@ struct ClientFlags {
   std::string password_file;
   std::string token_file;
   std::string token_command;
+  bool allow_plaintext_credentials = false;
   std::string rack;
   double timeout_s = 30;
   OutputFormat output = OutputFormat::kText;
@@ -44,7 +45,7 @@ struct Chosen {
 
 // Adds --output to `command`.
 void AddOutputFlag(CLI::App& command, OutputFormat& output);
-// Adds --addr, --tls-*, --user, --password-file, --token-*, --timeout and --output to `command`. A
+// Adds the connection options, such as --addr, --tls-* and --user, and --output to `command`. A
 // command with a --user of its own passes another name for the user who logs in.
 void AddClientFlags(CLI::App& command, ClientFlags& flags, const char* user_flag = "--user");
 

@@ -68,8 +68,10 @@ std::vector<std::string> WithCommandFirst(const CLI::App& app, std::vector<std::
   size_t leading = 0;
   while (leading < arguments.size() && arguments[leading].starts_with('-')) {
     const size_t equals = arguments[leading].find('=');
-    if (model.get_option_no_throw(arguments[leading].substr(0, equals)) == nullptr) break;
-    leading += equals == std::string::npos ? 2 : 1;
+    const CLI::Option* option = model.get_option_no_throw(arguments[leading].substr(0, equals));
+    if (option == nullptr) break;
+    const bool value_follows = equals == std::string::npos && option->get_expected_max() > 0;
+    leading += value_follows ? 2 : 1;
   }
   if (leading >= arguments.size()) return arguments;
   const auto rest = arguments.begin() + static_cast<ptrdiff_t>(leading);

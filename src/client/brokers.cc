@@ -39,9 +39,11 @@ bool IsReason(const std::optional<base::ErrorInfo>& info, std::string_view reaso
 }  // namespace
 
 Brokers::Brokers(std::vector<std::string> seeds, ChannelFactory factory,
-                 std::shared_ptr<Credentials> credentials, env::Resolver::LookUp look_up)
+                 std::shared_ptr<Credentials> credentials, env::Resolver::LookUp look_up,
+                 AddressFilter may_call)
     : factory_(std::move(factory)),
       credentials_(std::move(credentials)),
+      may_call_(std::move(may_call)),
       slow_names_(std::move(look_up)),
       next_replica_(std::random_device{}()) {
   for (std::string& seed : seeds) {
@@ -52,6 +54,10 @@ Brokers::Brokers(std::vector<std::string> seeds, ChannelFactory factory,
 }
 
 Brokers::~Brokers() = default;
+
+bool Brokers::IsCallable(const std::string& address) const {
+  return !address.empty() && (!may_call_ || may_call_(address));
+}
 
 size_t Brokers::IndexOf(const std::string& address) {
   for (size_t i = 0; i < nodes_.size(); ++i) {
@@ -140,8 +146,9 @@ Broker Brokers::Replica(const std::string& topic, int32_t partition, const std::
 }
 
 void Brokers::NoteLeader(const std::string& topic, int32_t partition, const std::string& address) {
-  topics_[topic].partitions[partition].leader = address;
-  if (address.empty()) return;
+  std::string& leader = topics_[topic].partitions[partition].leader;
+  leader = IsCallable(address) ? address : "";
+  if (leader.empty()) return;
   // It may have been unwilling only because it did not lead yet.
   Node& node = nodes_[IndexOf(address)];
   if (!node.away) node.shunned_until = Clock::time_point::min();
@@ -240,7 +247,7 @@ bool Brokers::HasAnyWorked() const {
 void Brokers::Learn(const std::string& topic, const v1::DescribeTopicResponse& response) {
   std::map<int32_t, std::string> addresses;
   for (const v1::Node& node : response.nodes()) {
-    if (!node.address().empty()) addresses[node.id()] = node.address();
+    if (IsCallable(node.address())) addresses[node.id()] = node.address();
   }
   base::MutexLock lock(mutex_);
   Topic& known = topics_[topic];
@@ -260,7 +267,7 @@ void Brokers::Learn(const std::string& topic, const v1::DescribeTopicResponse& r
   }
   for (const auto& [id, address] : addresses) IndexOf(address);
   for (const v1::Node& node : response.nodes()) {
-    if (node.address().empty()) continue;
+    if (!addresses.contains(node.id())) continue;
     const size_t index = IndexOf(node.address());
     nodes_[index].rack = node.rack();
   }
@@ -296,7 +303,7 @@ StreamPlace Brokers::PlaceForStream(const Broker& broker, StreamWindow window) {
 
 void Brokers::LearnNode(const std::string& address) {
   const base::MutexLock lock(mutex_);
-  if (!address.empty()) IndexOf(address);
+  if (IsCallable(address)) IndexOf(address);
 }
 
 std::shared_ptr<const TopicLimits> Brokers::LimitsOf(const std::string& topic) {

@@ -12,6 +12,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -52,11 +53,13 @@ struct StreamPlace {
 class Brokers {
  public:
   using Clock = std::chrono::steady_clock;
+  using AddressFilter = std::function<bool(const std::string& address)>;
 
   // `seeds` are not empty. When the factory's `credentials` change, new calls get new channels.
+  // A discovered address that `may_call` rejects is ignored, so other nodes forward its requests.
   Brokers(std::vector<std::string> seeds, ChannelFactory factory,
           std::shared_ptr<Credentials> credentials,
-          env::Resolver::LookUp look_up = env::ResolveHost);
+          env::Resolver::LookUp look_up = env::ResolveHost, AddressFilter may_call = nullptr);
   ~Brokers();
 
   // For what any node answers. Stays the same until it fails.
@@ -131,6 +134,7 @@ class Brokers {
     bool is_unanswered = false;  // the last question has failed for a transient reason
   };
 
+  bool IsCallable(const std::string& address) const;
   void NoteFailure(const std::string& address, const std::string& topic, int32_t partition,
                    const absl::Status& status, bool away);
   void BecomePatientIfNoneConnects(const absl::Status& status) CAIRN_REQUIRES(mutex_);
@@ -153,6 +157,7 @@ class Brokers {
 
   const ChannelFactory factory_;
   const std::shared_ptr<Credentials> credentials_;  // shared with the factory
+  const AddressFilter may_call_;                    // empty: all addresses
   SlowNames slow_names_;
   mutable base::Mutex mutex_;
   const std::shared_ptr<OpenCalls> asked_ = std::make_shared<OpenCalls>();

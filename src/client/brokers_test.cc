@@ -52,6 +52,22 @@ class BrokersTest : public testing::Test {
   std::shared_ptr<Brokers> brokers_ = MakeBrokers("");
 };
 
+TEST_F(BrokersTest, NeverChoosesADiscoveredAddressThatMustNotBeCalled) {
+  brokers_ = std::make_shared<Brokers>(
+      std::vector<std::string>{"127.0.0.1:1"},
+      [](const std::string&, ChannelKind) { return nullptr; }, Credentials::Load({}).value(),
+      env::ResolveHost, std::bind_front(MayCall, ClientOptions{.user = "ann", .password = "p"}));
+  brokers_->Stop();
+
+  Learn(2);
+  brokers_->LearnNode("d:1");
+  brokers_->Failed("127.0.0.1:1", "t", 0, NotLeader("e:1"));
+
+  EXPECT_EQ(brokers_->Leader("t", 0).address, "127.0.0.1:1");
+  EXPECT_EQ(brokers_->Replica("t", 0).address, "127.0.0.1:1");
+  EXPECT_EQ(brokers_->Addresses(), std::vector<std::string>{"127.0.0.1:1"});
+}
+
 TEST_F(BrokersTest, ConnectionsGetMoreTimeOnceAllSeedsHaveTimedOut) {
   bool is_patient = false;
   Brokers brokers(

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "base/items.h"
 #include "base/mutex.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
@@ -117,14 +118,6 @@ absl::StatusOr<Authorization> AuthorizationOf(const ClientOptions& options) {
   return Authorization([encoded] { return "Basic " + encoded; });
 }
 
-// gRPC's way to ask for a resolver by name.
-std::string_view WithoutScheme(std::string_view address) {
-  for (const std::string_view scheme : {"dns:///", "ipv4:", "ipv6:"}) {
-    if (address.starts_with(scheme)) return address.substr(scheme.size());
-  }
-  return address;
-}
-
 // Proxies for the web (http_proxy, https_proxy) know no broker, and none knows the way to this
 // machine. One that is meant for gRPC is used.
 bool UsesProxy(const std::string& address) {
@@ -134,9 +127,34 @@ bool UsesProxy(const std::string& address) {
 
 }  // namespace
 
+std::string_view WithoutScheme(std::string_view address) {
+  for (const std::string_view scheme : {"dns:///", "ipv4:", "ipv6:"}) {
+    if (address.starts_with(scheme)) return address.substr(scheme.size());
+  }
+  return address;
+}
+
 std::string HostOf(std::string_view address) {
   const auto parsed = env::ParseHostPort(WithoutScheme(address));
   return parsed.ok() ? parsed->host : "";
+}
+
+bool MayCall(const ClientOptions& options, std::string_view address) {
+  const bool has_login = !options.user.empty() || options.token;
+  const bool has_tls = !options.tls.ca_file.empty() || !options.tls.cert_file.empty();
+  return !has_login || has_tls || options.allow_plaintext_credentials ||
+         env::IsLoopback(HostOf(address));
+}
+
+absl::Status CheckLoginIsProtected(const ClientOptions& options, std::string_view remedy) {
+  for (const std::string_view address : base::ItemsOf(options.address, ",")) {
+    if (MayCall(options, address)) continue;
+    CAIRN_RETURN_IF_ERROR(SplitAddresses(address).status());
+    return absl::InvalidArgumentError(base::StrCat("refusing to send a ",
+                                                   options.token ? "token" : "password", " to ",
+                                                   address, " without TLS; ", remedy));
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::vector<std::string>> SplitAddresses(std::string_view list) {

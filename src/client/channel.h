@@ -21,8 +21,17 @@ namespace cairn::client {
 // "a:1,b:2" as {"a:1", "b:2"}. Errors: INVALID_ARGUMENT naming the part that is not HOST:PORT.
 absl::StatusOr<std::vector<std::string>> SplitAddresses(std::string_view list);
 
+// `address` without a prefix that selects a gRPC resolver, such as "dns:///".
+std::string_view WithoutScheme(std::string_view address);
+
 // The host that gRPC looks up for `address`. Empty if the address is invalid.
 std::string HostOf(std::string_view address);
+
+// False if a call to `address` would send the password or token of `options` over the network in
+// plaintext, and the options do not allow that.
+bool MayCall(const ClientOptions& options, std::string_view address);
+// The same for each address of `options`. Errors: INVALID_ARGUMENT, which ends with `remedy`.
+absl::Status CheckLoginIsProtected(const ClientOptions& options, std::string_view remedy);
 
 // How much a node may send ahead on each stream of a connection.
 enum class StreamWindow : uint8_t {

@@ -30,6 +30,23 @@ TEST(ChannelTest, RefusesHalfATlsIdentity) {
   EXPECT_TRUE(absl::IsNotFound(Client::Create({.tls = {.ca_file = "/no/such/ca"}}).status()));
 }
 
+TEST(ChannelTest, SendsALoginWithoutTlsOnlyToLoopbackUnlessAllowed) {
+  const auto token = [] { return absl::StatusOr<std::string>("t"); };
+  for (ClientOptions options :
+       {ClientOptions{.user = "ann", .password = "p"}, ClientOptions{.token = token}}) {
+    options.address = "localhost:1,[::1]:1,dns:///127.0.0.2:1";
+    EXPECT_EQ(Client::Create(options).status(), absl::OkStatus());
+
+    options.address += ",node.test:1";
+    const absl::Status refused = Client::Create(options).status();
+    EXPECT_EQ(refused.code(), absl::StatusCode::kInvalidArgument);
+    EXPECT_THAT(refused.ToString(), HasSubstr("to node.test:1 without TLS"));
+
+    options.allow_plaintext_credentials = true;
+    EXPECT_EQ(Client::Create(options).status(), absl::OkStatus());
+  }
+}
+
 std::string TlsAdvice(const TlsFiles& tls, std::string_view why) {
   return TlsAdvisor().Advise({.tls = tls}, why);
 }

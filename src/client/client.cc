@@ -3,6 +3,7 @@
 #include <grpcpp/support/status.h>
 
 #include <algorithm>
+#include <functional>
 #include <random>
 
 #include "api/status_codec.h"
@@ -23,9 +24,13 @@ absl::StatusOr<std::shared_ptr<Client>> Client::Create(ClientOptions options) {
   options.timeout_ms = client::BoundedTimeout(options.timeout_ms).count();
   CAIRN_ASSIGN_OR_RETURN(auto addresses, client::SplitAddresses(options.address));
   CAIRN_ASSIGN_OR_RETURN(const auto credentials, client::Credentials::Load(options.tls));
+  CAIRN_RETURN_IF_ERROR(client::CheckLoginIsProtected(
+      options, "set tls.ca_file, or allow_plaintext_credentials if the cluster has no TLS"));
   CAIRN_ASSIGN_OR_RETURN(auto factory, client::MakeChannelFactory(options, credentials));
-  auto brokers =
-      std::make_unique<client::Brokers>(std::move(addresses), std::move(factory), credentials);
+
+  auto brokers = std::make_unique<client::Brokers>(std::move(addresses), std::move(factory),
+                                                   credentials, env::ResolveHost,
+                                                   std::bind_front(client::MayCall, options));
   auto impl = std::make_unique<Impl>(std::move(options), std::move(brokers));
   return std::shared_ptr<Client>(new Client(std::move(impl)));
 }

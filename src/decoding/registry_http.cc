@@ -15,6 +15,7 @@
 #include "env/http_client.h"
 #include "env/posix.h"
 #include "env/text_file.h"
+#include "env/url.h"
 
 namespace cairn::decoding {
 namespace {
@@ -27,6 +28,12 @@ absl::StatusOr<std::string> RegistryAuthorization(const RegistryOptions& options
   const auto invalid = [](std::string_view why) {
     return absl::InvalidArgumentError(base::StrCat("--schema-registry-credentials-file: ", why));
   };
+  if (!options.allow_plaintext_credentials && !env::IsProtectedUrl(options.url)) {
+    return invalid(base::StrCat("refusing to send credentials to ", options.url,
+                                " without TLS; use an https:// URL, or "
+                                "--allow-plaintext-credentials if the registry has no TLS"));
+  }
+
   const auto file = env::ReadTextFile(*env::NewPosixFileSystem(), options.credentials_file,
                                       kMaxRegistryCredentialsBytes);
   if (!file.ok()) return invalid(base::StdView(file.status().message()));

@@ -17,9 +17,11 @@ struct RegistryOptions {
   // A client certificate and its key; "": none.
   std::string cert_file = {};
   std::string key_file = {};
+  bool allow_plaintext_credentials = false;  // with an http:// URL beyond loopback
 };
 
-// Checks the URL, and that the files can be read. Errors: INVALID_ARGUMENT, naming the flag.
+// Checks the URL, that it protects the credentials, and that the files can be read. Errors:
+// INVALID_ARGUMENT, naming the flag.
 absl::Status CheckRegistryOptions(const RegistryOptions& options);
 
 // Returns the body of `path`, which begins with a slash. The credentials are read for each request,

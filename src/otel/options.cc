@@ -13,6 +13,7 @@
 #include "base/status_macros.h"
 #include "base/strings.h"
 #include "env/host_port.h"
+#include "env/url.h"
 
 namespace cairn::otel {
 namespace {
@@ -416,6 +417,22 @@ Options Resolve(const Settings& settings, const Variables& variables, const Iden
     options.resource["service.name"] = name;
   }
   return options;
+}
+
+absl::Status CheckHeadersAreProtected(const Settings& settings, const Variables& variables) {
+  if (settings.allow_plaintext_credentials) return absl::OkStatus();
+
+  std::vector<std::string> warnings;  // the exporter logs them
+  const Options options = Resolve(settings, variables, {}, warnings);
+  for (const Target* target : {&options.traces, &options.metrics}) {
+    if (target->headers.empty() || env::IsProtectedUrl(target->url)) continue;
+    return absl::InvalidArgumentError(
+        base::StrCat("refusing to send the OTLP header ", target->headers.begin()->first, " to ",
+                     base::ShownUrl(target->url),
+                     " without TLS, because it may be a credential; use an https:// endpoint, or "
+                     "--allow-plaintext-credentials"));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace cairn::otel

@@ -48,6 +48,7 @@ struct Settings {
   std::string endpoint;  // "": that of the variables, or nothing is exported
   std::optional<Protocol> protocol;
   std::optional<Sampling> sampling;
+  bool allow_plaintext_credentials = false;  // see CheckHeadersAreProtected
 };
 
 // The OTEL_* variables that are set, by name.
@@ -86,5 +87,9 @@ struct Identity {
 // specification wants it, and adds a sentence to `warnings`.
 Options Resolve(const Settings& settings, const Variables& variables, const Identity& identity,
                 std::vector<std::string>& warnings);
+
+// Any header may hold a credential, because each vendor has its own name for it. Errors:
+// INVALID_ARGUMENT if headers would leave this machine without TLS, unless `settings` allow that.
+absl::Status CheckHeadersAreProtected(const Settings& settings, const Variables& variables);
 
 }  // namespace cairn::otel

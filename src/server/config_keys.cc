@@ -178,6 +178,16 @@ std::string ShowRegistry(const ServerConfig& config) {
   return config.schema_registry.*kField;
 }
 
+absl::Status SetPlaintextCredentials(ServerConfig& config, std::string_view text) {
+  CAIRN_ASSIGN_OR_RETURN(const bool is_allowed, ParseBool(text));
+  config.schema_registry.allow_plaintext_credentials = is_allowed;
+  config.otel.allow_plaintext_credentials = is_allowed;
+  return absl::OkStatus();
+}
+std::string ShowPlaintextCredentials(const ServerConfig& config) {
+  return config.otel.allow_plaintext_credentials ? "true" : "false";
+}
+
 absl::Status SetAuditLog(ServerConfig& config, std::string_view text) {
   config.audit.path = text;
   return absl::OkStatus();
@@ -308,6 +318,10 @@ constexpr auto kKeys = std::to_array<ConfigKey>({
      SetInteger<&C::heartbeat_ms, 10, 20'000>, ShowInteger<&C::heartbeat_ms>},
     {"insecure", "", "Allow listening on non-loopback addresses without TLS", SetBool<&C::insecure>,
      ShowBool<&C::insecure>},
+    {"allow_plaintext_credentials", "",
+     "Allow sending the schema registry's credentials and OTLP headers to non-loopback addresses "
+     "without TLS",
+     SetPlaintextCredentials, ShowPlaintextCredentials},
     {"server_tls_cert_file", "FILE",
      "Certificate (PEM) presented to Kafka, gRPC and HTTP clients. All TLS and policy files are "
      "reloaded when they change",

@@ -80,5 +80,7 @@ cairn_script_test(harness/conditions-have-their-effects
   COMMAND tests/lib/own_network python3 -B tests/lib/conditions_test.py $<TARGET_FILE:cairn> LABELS process cluster TIMEOUT 600)
 cairn_script_test(process/ordinary-machines-and-node-names
   COMMAND tests/lib/own_network python3 -B tests/process/machines_test.py $<TARGET_FILE:cairn> LABELS process cluster TIMEOUT 600)
+cairn_script_test(process/credentials-need-tls-beyond-loopback
+  COMMAND tests/lib/own_network python3 -B tests/process/credentials_test.py $<TARGET_FILE:cairn> LABELS process TIMEOUT 300)
 cairn_script_test(process/loads-resume-and-positions-count-records
   COMMAND tests/lib/own_network python3 -B tests/process/records_test.py $<TARGET_FILE:cairn> LABELS process cluster TIMEOUT 600)

@@ -532,6 +532,7 @@ void AddConsumeCommand(CLI::App& app, Chosen& chosen) {
   AddClientFlags(*command, flags->client);
   OnChosen(*command, chosen, flags->client.output, [flags, format, &chosen] {
     if (flags->client.output == OutputFormat::kJson && format->count() == 0) flags->format = "json";
+    flags->registry.allow_plaintext_credentials = flags->client.allow_plaintext_credentials;
     if (const absl::Status valid = decoding::CheckRegistryOptions(flags->registry); !valid.ok())
       return Fail(chosen, valid);
     CatchInterrupts();

@@ -103,11 +103,17 @@ void AddProfileCommand(CLI::App& app, Chosen& chosen) {
   for (const ProfileOption& option : kProfileOptions) {
     const std::string flag = base::StrCat("--", option.name);
     const CLI::Option* like = model.get_option(flag);
-    set->add_option_function<std::string>(
-           flag,
-           [flags, name = option.name](const std::string& value) { flags->options[name] = value; },
-           like->get_description())
-        ->type_name(like->get_type_name());
+    const auto store = [flags, name = option.name](const std::string& value) {
+      flags->options[name] = value;
+    };
+    if (like->get_expected_max() == 0) {
+      set->add_flag_function(
+          flag, [store](int64_t count) { store(count > 0 ? "true" : ""); },
+          like->get_description());
+    } else {
+      set->add_option_function<std::string>(flag, store, like->get_description())
+          ->type_name(like->get_type_name());
+    }
   }
   CLI::App* use =
       add("use", "Select the profile for commands that are given neither an address nor a profile",

@@ -239,7 +239,8 @@ absl::Status ChangeSchemaSetting(RegistryClient& registry, const SchemaFlags& fl
 }
 
 absl::Status ImportSchemaRegistry(RegistryClient& registry, const SchemaFlags& flags) {
-  const SchemaImportOptions& options = flags.import;
+  SchemaImportOptions options = flags.import;
+  options.source.allow_plaintext_credentials = registry.options().allow_plaintext_credentials;
   CAIRN_RETURN_IF_ERROR(decoding::CheckRegistryOptions(options.source));
   CAIRN_ASSIGN_OR_RETURN(const SchemaImportResult result, ImportSchemas(options, registry));
   CommandResult outcome;

@@ -16,6 +16,7 @@
 #include "apps/help/config_sections.h"
 #include "base/status_macros.h"
 #include "env/missing_mount.h"
+#include "otel/options.h"
 #include "server/run_server.h"
 #include "server/server_config.h"
 
@@ -37,6 +38,7 @@ absl::StatusOr<server::ServerConfig> Load(const ServerFlags& flags) {
   if (!flags.config_file.empty()) sources.config_file = flags.config_file;
   CAIRN_ASSIGN_OR_RETURN(server::ServerConfig config, server::LoadConfig(sources));
   CAIRN_RETURN_IF_ERROR(server::ValidateConfig(config));
+  CAIRN_RETURN_IF_ERROR(otel::CheckHeadersAreProtected(config.otel, config.otel_variables));
   return config;
 }
 

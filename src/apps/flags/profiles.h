@@ -16,7 +16,7 @@ struct ProfileOption {
   const char* name;  // of the flag, and of the member in the file
   const char* variable;
 };
-inline constexpr std::array<ProfileOption, 8> kProfileOptions = {
+inline constexpr std::array<ProfileOption, 9> kProfileOptions = {
     {{"addr", "CAIRN_ADDR"},
      {"tls-ca-file", "CAIRN_TLS_CA_FILE"},
      {"tls-cert-file", "CAIRN_TLS_CERT_FILE"},
@@ -24,7 +24,8 @@ inline constexpr std::array<ProfileOption, 8> kProfileOptions = {
      {"user", "CAIRN_USER"},
      {"password-file", "CAIRN_PASSWORD_FILE"},
      {"token-file", "CAIRN_TOKEN_FILE"},
-     {"token-command", "CAIRN_TOKEN_COMMAND"}}};
+     {"token-command", "CAIRN_TOKEN_COMMAND"},
+     {"allow-plaintext-credentials", "CAIRN_ALLOW_PLAINTEXT_CREDENTIALS"}}};
 
 // The content of $XDG_CONFIG_HOME/cairn/profiles.json, which holds paths but no secrets.
 struct Profiles {

@@ -1,7 +1,6 @@
 #include "apps/mirror/source_flags.h"
 
 #include <CLI/CLI.hpp>
-#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -12,7 +11,6 @@
 #include "client/channel.h"
 #include "cloud/credential_process.h"
 #include "env/ca_bundle.h"
-#include "env/host_port.h"
 #include "env/posix.h"
 #include "env/text_file.h"
 #include "security/users/password_file.h"
@@ -50,13 +48,6 @@ absl::Status SetLogin(const SourceFlags& flags, mirror::SourceAccess& access) {
     return access.secret().status();
   }
   return absl::OkStatus();
-}
-
-bool IsOnThisMachine(const mirror::SourceAccess& access) {
-  return std::ranges::all_of(access.bootstrap, [](const std::string& address) {
-    const auto parsed = env::ParseHostPort(address);
-    return parsed.ok() && env::IsLoopback(parsed->host);
-  });
 }
 
 }  // namespace
@@ -101,6 +92,10 @@ void AddSourceFlags(CLI::App& command, SourceFlags& flags) {
       "Log in to the source with OAUTHBEARER and the token that this shell command prints")
       ->excludes(user)
       ->excludes(token);
+  command
+      .add_flag("--from-allow-plaintext-credentials", flags.allow_plaintext_credentials,
+                "Allow sending a password or token to a non-loopback source without TLS")
+      ->envname("CAIRN_MIRROR_FROM_ALLOW_PLAINTEXT_CREDENTIALS");
 }
 
 absl::StatusOr<SourceFlags> WithProfile(const SourceFlags& flags) {
@@ -116,18 +111,21 @@ absl::StatusOr<SourceFlags> WithProfile(const SourceFlags& flags) {
     return absl::InvalidArgumentError(
         base::StrCat("the profile ", flags.profile, " has a user, but no --password-file"));
   }
-  return SourceFlags{.profile = flags.profile,
-                     .address = profile["addr"],
-                     .tls = flags.tls,
-                     .tls_files = {.certificate = profile["tls-cert-file"],
-                                   .key = profile["tls-key-file"],
-                                   .authorities = profile["tls-ca-file"],
-                                   .revocations = {}},
-                     .mechanism = flags.mechanism,
-                     .user = profile["user"],
-                     .password_file = profile["password-file"],
-                     .token_file = profile["token-file"],
-                     .token_command = profile["token-command"]};
+  return SourceFlags{
+      .profile = flags.profile,
+      .address = profile["addr"],
+      .tls = flags.tls,
+      .tls_files = {.certificate = profile["tls-cert-file"],
+                    .key = profile["tls-key-file"],
+                    .authorities = profile["tls-ca-file"],
+                    .revocations = {}},
+      .mechanism = flags.mechanism,
+      .user = profile["user"],
+      .password_file = profile["password-file"],
+      .token_file = profile["token-file"],
+      .token_command = profile["token-command"],
+      .allow_plaintext_credentials =
+          flags.allow_plaintext_credentials || profile["allow-plaintext-credentials"] == "true"};
 }
 
 absl::StatusOr<mirror::SourceAccess> AccessOf(const SourceFlags& flags, int64_t timeout_ms,
@@ -139,6 +137,7 @@ absl::StatusOr<mirror::SourceAccess> AccessOf(const SourceFlags& flags, int64_t 
   mirror::SourceAccess access{.clock = env::SystemClock(),
                               .random = env::SystemRandom(),
                               .stop = stop,
+                              .allow_plaintext_credentials = flags.allow_plaintext_credentials,
                               .timeout_ms = timeout_ms};
   CAIRN_ASSIGN_OR_RETURN(access.bootstrap, client::SplitAddresses(flags.address));
   if (flags.tls || flags.tls_files != security::TlsFiles()) {
@@ -158,7 +157,8 @@ absl::StatusOr<ClientOptions> ClientOptionsOf(const SourceFlags& flags,
   ClientOptions options{.address = base::JoinItems(access.bootstrap, ","),
                         .tls = {files.authorities, files.certificate, files.key},
                         .timeout_ms = access.timeout_ms,
-                        .user = access.user};
+                        .user = access.user,
+                        .allow_plaintext_credentials = access.allow_plaintext_credentials};
   if (access.tls && options.tls.ca_file.empty()) {
     options.tls.ca_file = env::SystemCaBundle();
     if (options.tls.ca_file.empty()) return absl::NotFoundError("the system has no CA bundle");
@@ -167,14 +167,14 @@ absl::StatusOr<ClientOptions> ClientOptionsOf(const SourceFlags& flags,
     CAIRN_ASSIGN_OR_RETURN(const std::string secret, access.secret());
     if (access.user.empty()) {
       options.token = [secret] { return absl::StatusOr<std::string>(secret); };
-    } else if (access.tls || access.mechanism == mirror::kPlainMechanism ||
-               IsOnThisMachine(access)) {
-      options.password = secret;
     } else {
-      // SCRAM does not reveal the password, but gRPC and HTTP would.
-      return absl::FailedPreconditionError("reading them requires TLS, or --from-mechanism PLAIN");
+      options.password = secret;
     }
   }
+
+  const absl::Status exposure =
+      client::CheckLoginIsProtected(options, "use TLS, or --from-allow-plaintext-credentials");
+  if (!exposure.ok()) return absl::FailedPreconditionError(exposure.message());
   return options;
 }
 

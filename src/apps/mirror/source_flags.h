@@ -22,6 +22,7 @@ struct SourceFlags {
   std::string password_file;
   std::string token_file;
   std::string token_command;
+  bool allow_plaintext_credentials = false;
 
   bool has_secret() const { return !user.empty() || !token_file.empty() || !token_command.empty(); }
 };
@@ -38,7 +39,7 @@ absl::StatusOr<mirror::SourceAccess> AccessOf(const SourceFlags& flags, int64_t 
                                               const mirror::StopSignal& stop);
 
 // For gRPC and HTTP requests to a cairn source. Errors: those of reading the secret;
-// FAILED_PRECONDITION if they would reveal a password that SCRAM protects.
+// FAILED_PRECONDITION if they would send it in plaintext, even a password that SCRAM protects.
 absl::StatusOr<ClientOptions> ClientOptionsOf(const SourceFlags& flags,
                                               const mirror::SourceAccess& access);
 

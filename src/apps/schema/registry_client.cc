@@ -10,6 +10,7 @@
 #include "base/json.h"
 #include "base/status_macros.h"
 #include "base/strings.h"
+#include "client/channel.h"
 #include "client/client_impl.h"
 #include "decoding/registry_http.h"
 #include "decoding/schema_json.h"
@@ -26,7 +27,7 @@ RegistryClient::RegistryClient(ClientOptions options)
              .key_file = options_.tls.key_file}) {
   const bool has_tls = !options_.tls.ca_file.empty() || !options_.tls.cert_file.empty();
   for (const std::string_view address : base::ItemsOf(options_.address, ",")) {
-    urls_.push_back(base::StrCat(has_tls ? "https://" : "http://", address));
+    urls_.push_back(base::StrCat(has_tls ? "https://" : "http://", client::WithoutScheme(address)));
   }
 }
 

@@ -6,6 +6,7 @@
 #include "base/items.h"
 #include "base/strings.h"
 #include "broker/topic_mirror.h"
+#include "env/host_port.h"
 #include "kafka/big_endian.h"
 #include "security/users/scram_client.h"
 
@@ -41,6 +42,20 @@ std::pair<int16_t, int16_t> UsableVersions(const kafka::Api& api) {
     default:
       return {api.min_version, api.max_version};
   }
+}
+
+// SCRAM proves the password without sending it.
+absl::Status CheckLoginIsProtected(const SourceAccess& access, const std::string& address) {
+  const bool sends_secret =
+      access.mechanism == kPlainMechanism || access.mechanism == kOauthMechanism;
+  if (!sends_secret || access.tls || access.allow_plaintext_credentials) return absl::OkStatus();
+
+  CAIRN_ASSIGN_OR_RETURN(const env::HostPort place, env::ParseHostPort(address));
+  if (env::IsLoopback(place.host)) return absl::OkStatus();
+  return absl::FailedPreconditionError(base::StrCat(
+      "refusing to send a ", access.mechanism == kPlainMechanism ? "password" : "token",
+      " without TLS; use --from-tls or --from-tls-ca-file, or --from-allow-plaintext-credentials "
+      "if the source has no TLS"));
 }
 
 }  // namespace
@@ -84,6 +99,7 @@ absl::StatusOr<std::string_view> KafkaConnection::Exchange(
 }
 
 absl::Status KafkaConnection::Open(const std::string& address) {
+  CAIRN_RETURN_IF_ERROR(CheckLoginIsProtected(access_, address));
   CAIRN_RETURN_IF_ERROR(stream_.Connect(address));
   const auto reply = Call<kafka::ApiVersionsResponse>(kafka::ApiVersionsRequest());
   if (absl::IsUnavailable(reply.status()) && !access_.tls) {

@@ -31,7 +31,8 @@ class KafkaConnection {
   KafkaConnection(const SourceAccess& access, env::EventLoop& loop)
       : access_(access), stream_(access, loop) {}
 
-  // Connects, agrees on versions and logs in. Errors: as FrameStream; UNAUTHENTICATED.
+  // Connects, agrees on versions and logs in. Errors: as FrameStream; UNAUTHENTICATED;
+  // FAILED_PRECONDITION, before it connects, if the secret would cross the network in plaintext.
   absl::Status Open(const std::string& address);
   // Whether the SASL session ends so soon that the connection should be replaced (KIP-368).
   bool is_expiring() const { return access_.NowMs() >= renew_at_ms_; }

@@ -29,6 +29,8 @@ struct SourceAccess {
   std::string user = {};
   // Returns the password or the OAuth token for a new connection. May block.
   std::function<absl::StatusOr<std::string>()> secret = nullptr;
+  // Whether PLAIN and OAUTHBEARER may be used without TLS beyond loopback.
+  bool allow_plaintext_credentials = false;
   // How long a broker may be silent.
   int64_t timeout_ms = 30'000;
 
