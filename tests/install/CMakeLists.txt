@@ -19,5 +19,7 @@ cairn_script_test(install/other-distributions-keep-their-package-sources
   COMMAND tests/install/other_linux_test LABELS install TIMEOUT 60)
 cairn_script_test(install/compose-file-forms-a-cluster-that-the-host-reaches
   COMMAND tests/install/compose_test $<TARGET_FILE:cairn> LABELS install slow TIMEOUT 600)
+cairn_script_test(install/image-is-healthy-only-when-ready
+  COMMAND tests/lib/own_network python3 -B tests/install/health_check_test.py $<TARGET_FILE:cairn> LABELS install TIMEOUT 300)
 cairn_script_test(install/single-node-on-loopback-starts-without-waiting
   COMMAND tests/install/first_start_test $<TARGET_FILE:cairn> LABELS install TIMEOUT 300)
