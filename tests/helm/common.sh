@@ -8,19 +8,23 @@ chart=packaging/helm/cairn
 # one.
 manifest() { helm template cairn "$chart" --kube-version 1.37.0 "$@"; }
 
-# build_tools FOLDER — helm and kubeconform, in the versions of go.mod, into FOLDER, which comes first in PATH. Exits
-# with 77, skipped, where there is no Go that can.
+# build_tools FOLDER — Helm 4 and kubeconform, in the versions of go.mod, into FOLDER, and Helm 3 into FOLDER/3. FOLDER
+# comes first in PATH, or with HELM_MAJOR=3 second. Exits with 77, skipped, where there is no Go that can.
 build_tools() {
-  mkdir -p "$1"
-  PATH=$(cd "$1" && pwd):$PATH
+  local tools
+  mkdir -p "$1/3"
+  tools=$(cd "$1" && pwd)
+  PATH=$tools:$PATH
+  [[ ${HELM_MAJOR:-4} != 3 ]] || PATH=$tools/3:$PATH
   command -v go >/dev/null || { echo "go is not there: skipped" && exit 77; }
   go -C tests/helm list -m >/dev/null 2>&1 || {
     echo "$(go version) is too old for tests/helm/go.mod: skipped" && exit 77
   }
   (
     flock 9 # tests that run at the same time share them
-    CGO_ENABLED=0 go -C tests/helm build -o "${PATH%%:*}/" \
-      helm.sh/helm/v3/cmd/helm github.com/yannh/kubeconform/cmd/kubeconform
+    export CGO_ENABLED=0
+    go -C tests/helm build -o "$tools/" helm.sh/helm/v4/cmd/helm github.com/yannh/kubeconform/cmd/kubeconform
+    go -C tests/helm build -o "$tools/3/" helm.sh/helm/v3/cmd/helm
   ) 9>"$1/.lock"
 }
 

@@ -11,10 +11,12 @@ imagePullSecrets: []
 tls:
   # A Secret with tls.crt, tls.key and ca.crt, such as one from cert-manager. Nodes present it to clients and to each
   # other, so it needs the extended key usages serverAuth and clientAuth, and the names that `helm install` prints.
+  # Only a certificate for the pods' names is accepted as a node's; config.peer_names replaces that rule.
   secretName: ""
   # A separate certificate for connections between nodes, if another CA signs it.
   peerSecretName: ""
-# Serve the whole cluster network without TLS. Required if tls.secretName is not set.
+# Serve the whole cluster network without TLS. Required if tls.secretName is not set. With passwords, the chart's hooks
+# and the mirror then send theirs in plaintext.
 insecure: false
 
 # A Secret with the password of the user admin, as one line. With it, clients may log in with a name and a password
@@ -40,12 +42,13 @@ oidc:
   secretName: ""
 
 # ACL rules and quotas: commands that a Job runs after every installation and upgrade, as admin or with the nodes'
-# certificate. Removing a line does not undo it; use `acl remove` or `quota remove`.
+# certificate. Removing a line does not undo it; use `acl remove` or `quota remove`. ACL rules require aclRules.enabled.
 #   - [acl, allow, shop, all, --topics, "shop-*", --groups, "shop-*"]
 #   - [quota, set, --topics, "shop-*", --stored-bytes, 500GB]
 setup: []
 
-# A Secret with the gossip encryption key, from `cairn cluster keygen`.
+# A Secret with the gossip encryption key, from `cairn cluster keygen`. Without one, `helm install` with TLS generates a key.
+# `helm template` and Argo CD cannot, so name a Secret for them (docs/ops/kubernetes.md).
 gossip:
   secretName: ""
   key: key
@@ -118,7 +121,7 @@ resources:
 
 # The Service for clients. A separate headless Service gives each node its name.
 service:
-  type: ClusterIP
+  type: ClusterIP  # LoadBalancer and NodePort require TLS
   annotations: {}
   hosts: []  # without TLS: further names at which browsers reach the console, such as that of an Ingress
 

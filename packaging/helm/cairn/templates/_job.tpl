@@ -40,6 +40,9 @@ spec:
               {{- end }}
               {{- if $passwords }}
               export CAIRN_USER=admin CAIRN_PASSWORD_FILE=/etc/cairn/admin/{{ $values.passwords.key }}
+              {{- if not $tls }}
+              export CAIRN_ALLOW_PLAINTEXT_CREDENTIALS=true
+              {{- end }}
               {{- else if $tls }}
               export CAIRN_TLS_CERT_FILE=/etc/cairn/tls/tls.crt CAIRN_TLS_KEY_FILE=/etc/cairn/tls/tls.key
               {{- end }}

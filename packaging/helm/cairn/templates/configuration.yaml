@@ -6,6 +6,8 @@
 {{- $_ := set $config (printf "%s_tls_key_file" $side) (printf "/etc/cairn/%s/tls.key" $folder) }}
 {{- $_ := set $config (printf "%s_tls_ca_file" $side) (printf "/etc/cairn/%s/ca.crt" $folder) }}
 {{- end }}
+{{- /* The CA may also sign other services. Nodes dial each other by these names, so their certificate has them. */}}
+{{- $_ := set $config "peer_names" (list (print "*." (include "cairn.domain" .))) }}
 {{- /* The kubelet has no certificate to show. */}}
 {{- $_ := set $config "health_without_certificate" true }}
 {{- else if .Values.insecure }}
@@ -59,6 +61,10 @@ kind: ConfigMap
 metadata:
   name: {{ include "cairn.name" . }}
   labels: {{- include "cairn.labels" . | nindent 4 }}
+  {{- with include "cairn.generatedGossipSecret" . }}
+  annotations:
+    cairn/gossip-secret: {{ . }}
+  {{- end }}
 data:
   cairn.yaml: |
     {{- toYaml (merge (deepCopy .Values.config) $config) | nindent 4 }}

@@ -24,6 +24,7 @@
 {{- if $passwords }}
 {{- $_ := set $env "CAIRN_USER" .destination.user }}
 {{- $_ := set $env "CAIRN_PASSWORD_FILE" (print "/etc/cairn/login/" $.Values.passwords.key) }}
+{{- if not $tls }}{{ $_ := set $env "CAIRN_ALLOW_PLAINTEXT_CREDENTIALS" "true" }}{{ end }}
 {{- else if $tls }}
 {{- $_ := set $env "CAIRN_TLS_CERT_FILE" "/etc/cairn/login/tls.crt" }}
 {{- $_ := set $env "CAIRN_TLS_KEY_FILE" "/etc/cairn/login/tls.key" }}

@@ -66,6 +66,9 @@ spec:
             {{- end }}
           envFrom:
             - configMapRef: { name: {{ include "cairn.name" . }}-discovery }
+            {{- with include "cairn.generatedGossipSecret" . }}
+            - secretRef: { name: {{ . }} }
+            {{- end }}
             {{- with .Values.envFrom }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             - { name: rpc, containerPort: 8400 }
@@ -104,6 +107,9 @@ spec:
                     {{- end }}
                     {{- if .Values.passwords.secretName }}
                     export CAIRN_USER=admin CAIRN_PASSWORD_FILE=/etc/cairn/admin/{{ .Values.passwords.key }}
+                    {{- if not .Values.tls.secretName }}
+                    export CAIRN_ALLOW_PLAINTEXT_CREDENTIALS=true
+                    {{- end }}
                     {{- end }}
                     export lease='--lease {{ min (add .Values.terminationGracePeriodSeconds 30) 3600 }}s'
                     timeout {{ .Values.mayStopSeconds }} sh -c '

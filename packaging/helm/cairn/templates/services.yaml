@@ -1,4 +1,7 @@
-{{- include "cairn.defaults" . -}}
+{{- include "cairn.defaults" . }}
+{{- if and (has .Values.service.type (list "LoadBalancer" "NodePort")) (not .Values.tls.secretName) }}
+{{- fail (printf "service.type=%s requires tls.secretName: without TLS, anyone who reaches the port can act as a node and read all records. To try the cluster from outside, use `kubectl port-forward`." .Values.service.type) }}
+{{- end -}}
 # For clients: any node that is ready takes any request.
 apiVersion: v1
 kind: Service

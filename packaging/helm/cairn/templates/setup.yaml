@@ -5,6 +5,14 @@ cairn{{ range . }} '{{ kindIs "string" . | ternary (toString .) (toJson .) | rep
 {{- end }}
 {{- end }}
 
+{{- $enforces := or .Values.aclRules.enabled .Values.config.acl_rules }}
+{{- range .Values.setup }}
+{{- $command := join " " . }}
+{{- if and (not $enforces) (regexMatch "(^| )acl (allow|deny)( |$)" $command) }}
+{{- fail (printf "setup has `%s`, but no node would enforce ACL rules. Set aclRules.enabled=true, or remove that command." $command) }}
+{{- end }}
+{{- end }}
+
 {{- if .Values.setup }}
 {{- /* The commands fail until the cluster has formed, and repeating them changes nothing. */}}
 {{- $script := include "cairn.setupScript" . }}
