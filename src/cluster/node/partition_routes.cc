@@ -15,6 +15,14 @@
 #include "consensus/raft/raft_replica.h"
 
 namespace cairn::cluster {
+namespace {
+
+// The hold ends with the judgement, which NodeClock awaits for a shorter time than this.
+constexpr env::Polling kJudgementPolling{.interval_ns = 5'000'000, .timeout_ns = 6'000'000'000};
+// Counted for each held append, so that empty ones are limited, too.
+constexpr uint64_t kHeldAppendBytes = 1024;
+
+}  // namespace
 
 PartitionRoutes::PartitionRoutes(NodeCore& core) : core_(core) {
   const auto produce = [this](NodeId, ForwardedProduce request, auto respond) {
@@ -72,6 +80,55 @@ void PartitionRoutes::Forward(NodeId leader, GroupId group, log::Batch batch,
 }
 
 void PartitionRoutes::OnProduce(ForwardedProduce produce, broker::Partition::ProduceCallback done) {
+  if (!holds_appends_) return ProduceHere(std::move(produce), std::move(done));
+
+  const uint64_t bytes = kHeldAppendBytes + produce.batch.records.size();
+  bool is_full = false;
+  {
+    const base::MutexLock lock(held_mutex_);
+    const bool is_first = held_bytes_ == 0;
+    if (is_first && !core_.clock.AwaitsJudgement()) holds_appends_ = false;
+    is_full = holds_appends_ && held_bytes_ >= core_.options.broker.max_inflight_bytes;
+    if (holds_appends_ && !is_full) {
+      held_bytes_ += bytes;
+      held_.emplace_back([this, held = std::move(produce), then = std::move(done)]() mutable {
+        ProduceHere(std::move(held), std::move(then));
+      });
+      if (is_first) core_.scope.Post([this] { AwaitJudgement(); });
+      return;
+    }
+  }
+
+  if (!is_full) return ProduceHere(std::move(produce), std::move(done));
+  done(base::MakeError(absl::StatusCode::kResourceExhausted,
+                       "the leader has just started, and too many writes wait for it; try again",
+                       base::reason::kOverloaded));
+}
+
+void PartitionRoutes::AwaitJudgement() {
+  core_.scope.WaitUntil(
+      kJudgementPolling, [this] { return !core_.clock.AwaitsJudgement(); },
+      [this](bool /*is_over*/) { ReleaseHeld(); });
+}
+
+// Appends that arrive meanwhile still queue behind the others.
+void PartitionRoutes::ReleaseHeld() {
+  while (true) {
+    std::deque<absl::AnyInvocable<void()>> released;
+    {
+      const base::MutexLock lock(held_mutex_);
+      released.swap(held_);
+      if (released.empty()) {
+        holds_appends_ = false;
+        return;
+      }
+    }
+    for (auto& append : released) append();
+  }
+}
+
+void PartitionRoutes::ProduceHere(ForwardedProduce produce,
+                                  broker::Partition::ProduceCallback done) {
   const auto hosted = core_.host->Find(produce.group);
   if (hosted == nullptr || hosted->partition == nullptr) {
     return done(base::MakeError(absl::StatusCode::kUnavailable,

@@ -4,10 +4,14 @@
 // Thread-safe.
 #pragma once
 
+#include <atomic>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
 
+#include "absl/functional/any_invocable.h"
+#include "base/mutex.h"
 #include "broker/partition.h"
 #include "cluster/node/node_core.h"
 #include "cluster/reads/remote_log.h"
@@ -51,11 +55,21 @@ class PartitionRoutes {
  private:
   void AskForRecords(const ReadRequest& request, RemoteLog::Answered answered);
   void ReadHere(const ReadRequest& request, RemoteLog::Answered answered);
+  // Holds the append while the node awaits the first judgement of its clock, without which the
+  // topic's timestamp bounds are not checked. Appends keep their order.
   void OnProduce(ForwardedProduce produce, broker::Partition::ProduceCallback done);
+  void AwaitJudgement();
+  void ReleaseHeld();
+  void ProduceHere(ForwardedProduce produce, broker::Partition::ProduceCallback done);
 
   NodeCore& core_;
   RemoteLogs remote_logs_;
   RemoteLogs uncounted_logs_;  // of ReadsFrom::kLeaderForNode
+
+  std::atomic<bool> holds_appends_{true};  // is cleared under held_mutex_, once
+  base::Mutex held_mutex_;
+  std::deque<absl::AnyInvocable<void()>> held_ CAIRN_GUARDED_BY(held_mutex_);
+  uint64_t held_bytes_ CAIRN_GUARDED_BY(held_mutex_) = 0;  // of all that were ever held
 };
 
 // Gives the batch of a Kafka producer a short window, unless a node would pass the attribute on to

@@ -3,8 +3,12 @@
 
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "cluster/node/clock_service.h"
+#include "cluster/peers/peer_calls.h"
+#include "log/records.h"
 #include "log/v1/log.pb.h"
 #include "sim/clients/http_caller.h"
 #include "sim/sim_cluster_testing.h"
@@ -151,6 +155,43 @@ TEST_P(StartingClockTest, ANodeStopsWhileAWriteWaitsForItsClockCheck) {
 
 INSTANTIATE_TEST_SUITE_P(Methods, StartingClockTest,
                          testing::Values("/log.v1.Log/Produce", "/log.v1.Log/ProduceStream"));
+
+class StartingLeaderTest : public SimClusterTest {};
+
+TEST_F(StartingLeaderTest, ForwardedWritesObeyTheTimestampBoundsAndKeepTheirOrder) {
+  cluster_.OrderAndWait(
+      cluster::CreateTopic{.name = "t", .replication_factor = 1, .partitions = {{NodeId(1)}}});
+  // Without a controller, a node serves only the topics of its metadata snapshot.
+  for (int i = 0; i < 20; ++i) cluster_.OrderAndWait(cluster::ChangeSettings());
+  ASSERT_TRUE(RunUntil([&] { return cluster_.Unsettled(true).empty(); }));
+  const GroupId group = topic()->group(0);
+  Machine& leader = cluster_.machine(cluster_.MachineOf(NodeId(1)).value());
+  Machine& gateway = cluster_.machine(cluster_.MachineOf(NodeId(2)).value());
+
+  // The leader starts alone, so it has no other clock to compare with.
+  for (size_t i = 0; i < 3; ++i) cluster_.machine(i).Crash(/*silent=*/false);
+  leader.Boot();
+  ASSERT_TRUE(
+      RunUntil([&] { return leader.works() && leader.node().LeadershipOf(group).serves_here; }));
+  ASSERT_TRUE(leader.node().AwaitsClockJudgement());
+
+  // A call to the node itself takes the path of a forwarded write.
+  std::vector<absl::StatusOr<broker::ProduceResult>> results;
+  for (const int64_t ahead_ms : {int64_t{0}, kDayMs, int64_t{0}}) {
+    log::BatchBuilder builder;
+    builder.Add(std::nullopt, "value", world_.clock.WallMs() + ahead_ms);
+    leader.node().peers().Call<cluster::calls::Produce>(
+        NodeId(1), {group, std::nullopt, builder.Take()},
+        [&results](absl::StatusOr<broker::ProduceResult> result) {
+          results.push_back(std::move(result));
+        });
+  }
+  gateway.Boot();
+  ASSERT_TRUE(RunUntil([&] { return results.size() == 3; }));
+  EXPECT_EQ(results[0].value().base_offset, Offset(0));
+  EXPECT_TRUE(absl::IsInvalidArgument(results[1].status())) << results[1].status();
+  EXPECT_EQ(results[2].value().base_offset, Offset(1));
+}
 
 class LoneClockTest : public WrongClockTest {
  protected:
