@@ -17,7 +17,7 @@ cairn_layer(cluster
        plan/recovery/log_histories.cc plan/recovery/loss_plan.cc plan/balance/move.cc plan/balance/node_fitness.cc node/tenants.cc plan/settings/dead_letter_rules.cc plan/settings/group_settings.cc plan/settings/quota.cc plan/commands/tenant_commands.cc
        plan/reconcile.cc plan/reconcile/reconcile_leaders.cc plan/reconcile/reconcile_nodes.cc plan/reconcile/reconcile_replicas.cc plan/reconcile/wait_list.cc
        plan/balance/disk_space.cc plan/health/partition_totals.cc plan/reconcile/reconcile_quorums.cc plan/commands/recovery_commands.cc plan/recovery/voter_notes.cc
-       node/duty_reporter.cc node/first_copies.cc upkeep/group_keeper.cc
+       node/duty_reporter.cc node/first_copies.cc node/withdrawals.cc upkeep/group_keeper.cc
        plan/identity/node_argument.cc plan/health/stop_check.cc plan/commands/user_commands.cc plan/validate.cc replicas/recovery.cc replicas/retention.cc replicas/unused_cluster.cc upkeep/clock_watch.cc
        upkeep/disk_watch.cc upkeep/projected_metadata.cc upkeep/led_groups.cc upkeep/shortages.cc upkeep/supervisor.cc upkeep/supervisor_contacts.cc upkeep/supervisor_groups.cc
        archive/archive_service_check.cc archive/archive_service_status.cc

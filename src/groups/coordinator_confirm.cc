@@ -42,7 +42,7 @@ void Coordinator::ConfirmTopics(const std::string& group, const MemberRef& who,
     if (ended()) return then({}, ended_with_);
 
     const bool are_current = std::ranges::all_of(waiting, [this](const CommittedOffset& offset) {
-      const std::optional<KnownTopic> topic = dependencies_.topics.FindNewest(offset.topic);
+      const std::optional<KnownTopic> topic = dependencies_.topics.Find(offset.topic);
       return topic && topic->id == offset.topic_id;
     });
     // Consumers continue without a controller.

@@ -27,19 +27,22 @@ class ConfirmedCommitTest : public LoadedCoordinatorTest {
 };
 
 TEST_F(ConfirmedCommitTest, AResetIsNotAcknowledgedForATopicThatWasReplaced) {
-  topics_.replaced = "orders";
-  EXPECT_EQ(*Send(5), ErrorCode::kCoordinatorLoading);
-  EXPECT_EQ(CommitPending(OffsetIn("orders")), ErrorCode::kCoordinatorLoading);
+  topics_.has_controller = false;
+  const auto of_commit = Send(5);
+  const auto of_other_topic = Send(5, -1, {}, "refunds");
+  const CommittedOffset stale = OffsetIn("orders");
   ErrorCode of_queue = ErrorCode::kUnknown;
-  coordinator_->ResetQueue("jobs", {}, {OffsetIn("orders")}, /*ignores_workers=*/false,
+  coordinator_->ResetQueue("jobs", {}, {stale}, /*ignores_workers=*/false,
                            [&of_queue](ErrorCode error) { of_queue = error; });
-  Pass(1);
-  EXPECT_EQ(of_queue, ErrorCode::kCoordinatorLoading);
-  EXPECT_THAT(Stored(), testing::IsEmpty());
-  EXPECT_EQ(*Send(5, -1, {}, "refunds"), ErrorCode::kNone);
-
-  topics_.replaced.clear();
+  // The barrier brings the new topic.
   topics_.Create("orders");
+  RestoreController();
+  EXPECT_EQ(*of_commit, ErrorCode::kCoordinatorLoading);
+  EXPECT_EQ(of_queue, ErrorCode::kCoordinatorLoading);
+  EXPECT_EQ(CommitPending(stale), ErrorCode::kCoordinatorLoading);
+  EXPECT_EQ(*of_other_topic, ErrorCode::kNone);
+  EXPECT_THAT(Stored(), testing::SizeIs(1));
+
   EXPECT_EQ(*Send(5), ErrorCode::kNone);
 }
 

@@ -58,7 +58,7 @@ bool LeaderHasMissedPartitions(const GroupRecord& group, const std::string& inst
 void Coordinator::OpenStored(const std::string& group, const GroupTable::Entry& entry) {
   if (entry.share != nullptr) {
     InstallShareGroup(*entry.share);
-    return FindShareGroup(group)->AwaitSettings(barrier_);
+    return FindShareGroup(group)->AwaitSettings();
   }
   if (entry.stored.empty() && entry.consumers.empty()) return;
   // They could be read when they were applied.

@@ -66,10 +66,6 @@ class MemoryCatalog final : public TopicCatalog {
     const auto topic = topics_.find(name);
     return topic == topics_.end() ? std::nullopt : std::optional(topic->second);
   }
-  std::optional<KnownTopic> FindNewest(std::string_view name) const override {
-    if (name == replaced) return KnownTopic{base::Uuid::FromRandom(7, 7), 2};
-    return Find(name);
-  }
   bool IsEpochOfTopic(std::string_view /*name*/, const base::Uuid& /*id*/, int32_t /*partition*/,
                       int32_t epoch) const override {
     return epoch == kCurrentEpoch;
@@ -103,8 +99,7 @@ class MemoryCatalog final : public TopicCatalog {
 
   static constexpr int32_t kEarlierEpoch = 77;
   static constexpr int32_t kCurrentEpoch = 88;
-  int64_t lag = 0;       // the changes that this node has not applied yet
-  std::string replaced;  // a topic that these changes have created again
+  int64_t lag = 0;  // the changes that this node has not applied yet
   bool has_controller = true;
   mutable std::vector<absl::AnyInvocable<void(int64_t)>> unconfirmed;
   mutable int64_t lookups = 0;

@@ -22,10 +22,10 @@ class NodeTopics final : public TopicCatalog {
   explicit NodeTopics(const cluster::Node& node) : node_(node) {}
 
   std::optional<KnownTopic> Find(std::string_view name) const override {
-    return FindIn(*node_.metadata(), name);
-  }
-  std::optional<KnownTopic> FindNewest(std::string_view name) const override {
-    return FindIn(*node_.gate().newest(), name);
+    const auto view = node_.metadata();
+    const cluster::Topic* topic = view->metadata.FindTopic(name);
+    if (topic == nullptr) return std::nullopt;
+    return KnownTopic{topic->id, static_cast<int32_t>(topic->partitions.size())};
   }
   int32_t MirrorEpochOf(std::string_view name) const override {
     const auto view = node_.metadata();
@@ -75,13 +75,6 @@ class NodeTopics final : public TopicCatalog {
   }
 
  private:
-  static std::optional<KnownTopic> FindIn(const cluster::MetadataView& view,
-                                          std::string_view name) {
-    const cluster::Topic* topic = view.metadata.FindTopic(name);
-    if (topic == nullptr) return std::nullopt;
-    return KnownTopic{topic->id, static_cast<int32_t>(topic->partitions.size())};
-  }
-
   const cluster::Node& node_;
 };
 

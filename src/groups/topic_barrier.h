@@ -25,7 +25,7 @@ class TopicBarrier {
   TopicBarrier(env::Executor& executor, const TopicCatalog& topics)
       : topics_(topics), scope_(executor) {}
 
-  // `done` gets true when TopicCatalog::FindNewest includes every change before this call. It gets
+  // `done` gets true when the catalog includes every change before this call. It gets
   // false once a confirmation has taken kWaitMs, and at once until that one has arrived.
   void Await(Done done);
   // Answers the waiting calls, and all later ones, with false.

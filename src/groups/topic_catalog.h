@@ -43,8 +43,6 @@ class TopicCatalog {
   // Calls `done`, on any thread, with a version that includes every change before this call. May
   // wait without a limit.
   virtual void Confirm(absl::AnyInvocable<void(int64_t version)> done) const { done(version()); }
-  // As Find, but includes the changes that Confirm has reported and this node has not applied yet.
-  virtual std::optional<KnownTopic> FindNewest(std::string_view name) const { return Find(name); }
 };
 
 }  // namespace cairn::groups

@@ -66,6 +66,7 @@ constexpr std::pair<const char*, uint16_t> kPeerMethods[] = {
     {"NoteLoss", cluster::calls::NoteLoss::kMethod},
     {"PendingTransactions", groups::PendingTransactionsCall::kMethod},
     {"FindMetadataEnd", cluster::calls::FindMetadataEnd::kMethod},
+    {"ReachMetadata", cluster::calls::ReachMetadata::kMethod},
     {"ReportChanges", cluster::calls::ReportChanges::kMethod},
     {"Contacts", cluster::calls::Contacts::kMethod},
     {"VerifyLog", cluster::calls::VerifyLog::kMethod},

@@ -208,7 +208,7 @@ std::string SimCluster::UnsettledFor(Goal goal) {
   if (view->metadata.topics.size() < least_topics_) return "the metadata are not known";
   for (const auto& machine : machines_) {
     if (!machine->in_service()) continue;
-    if (machine->node().metadata()->applied != view->applied) {
+    if (machine->node().own_metadata()->applied != view->applied) {
       return machine->name() + " has old metadata";
     }
     const auto controller = machine->node().controller_replica();

@@ -130,8 +130,8 @@ void WarnOfOtherNodes(Admin& admin) {
       continue;
     }
     std::cerr << "warning: " << base::Printable(node.name)
-              << " does not answer the controller; if it is running, it applies the former users "
-                 "and rules until it does, so repair the link or stop the node\n";
+              << " does not answer the controller; if it runs and reaches no other node either, "
+                 "it learns of changes only when it reconnects\n";
   }
   if (const std::string line = authorization.Warning(); !line.empty())
     std::cerr << "warning: " << line << '\n';

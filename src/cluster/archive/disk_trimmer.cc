@@ -56,7 +56,7 @@ void DiskTrimmer::Poll() {
   if (looked_ms_ && now_ms - *looked_ms_ < interval_ms) return;
   looked_ms_ = now_ms;
 
-  const auto view = dependencies_.node->gate().newest();
+  const auto view = dependencies_.node->metadata();
   Choose(view->metadata);
   if (!due_.empty() && !dependencies_.is_named()) due_.clear();
   if (due_.empty()) return;

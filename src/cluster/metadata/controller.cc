@@ -51,7 +51,8 @@ Controller::Controller(Dependencies dependencies, Listener listener)
       directory_(env::JoinPath(dependencies_.data_dir, "controller")),
       snapshot_(std::make_shared<MetadataSnapshotFile>(
           *dependencies_.fs, env::JoinPath(directory_, "metadata.snapshot"))),
-      view_(std::make_shared<MetadataView>()) {}
+      own_view_(std::make_shared<MetadataView>()),
+      view_(own_view_) {}
 
 absl::StatusOr<Controller::Opened> Controller::Open(consensus::StableStore& stable,
                                                     const base::Uuid& cluster_id,
@@ -142,6 +143,38 @@ std::shared_ptr<const MetadataView> Controller::view() const {
     copy.view = {std::make_shared<std::shared_ptr<const MetadataView>>(view_), view_.get()};
   }
   return copy.view;
+}
+
+std::shared_ptr<const MetadataView> Controller::own_view() const {
+  const base::MutexLock lock(mutex_);
+  return own_view_;
+}
+
+bool Controller::has_adopted() const {
+  const base::MutexLock lock(mutex_);
+  return view_ != own_view_;
+}
+
+void Controller::Adopt(std::shared_ptr<const MetadataView> fetched) {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
+  {
+    const base::MutexLock lock(mutex_);
+    if (fetched->applied <= view_->applied) return;
+    view_ = std::move(fetched);
+    ++view_version_;
+  }
+  listener_.on_metadata(view());
+}
+
+void Controller::DropAdopted() {
+  CAIRN_DCHECK_ON(*dependencies_.loop);
+  {
+    const base::MutexLock lock(mutex_);
+    if (view_ == own_view_) return;
+    view_ = own_view_;
+    ++view_version_;
+  }
+  listener_.on_metadata(view());
 }
 
 // ---- commands ----
@@ -259,7 +292,11 @@ void Controller::OnLeader(NodeId leader) { listener_.on_leader(leader); }
 void Controller::Publish() {
   auto view = std::make_shared<MetadataView>(MetadataView{metadata_, applied_});
   base::MutexLock lock(mutex_);
-  view_ = std::move(view);
+  const bool keeps_adopted = view_ != own_view_ && view_->applied > applied_;
+  own_view_ = std::move(view);
+  if (keeps_adopted) return;
+
+  view_ = own_view_;
   ++view_version_;
 }
 

@@ -1,7 +1,8 @@
 // Controller: this node's replica of group 0, and the metadata that results from its log.
 //
 // Every node has one. The group's leader proposes commands, and every node applies them as they are
-// committed. Readers of the metadata get an immutable copy.
+// committed. Readers of the metadata get an immutable copy. While the replica is behind, that is
+// the newer metadata which MetadataGate has fetched.
 //
 //   controller/                     the log of group 0, as a partition's
 //   controller/metadata.snapshot    the metadata after a prefix of the log; what lets the log be
@@ -109,8 +110,10 @@ class Controller final : public consensus::Replica::Owner,
   // `request_id`, unless it is "", becomes the key of the record.
   void Propose(const Command& command, std::string_view request_id, Done done);
 
-  // Any thread.
+  // The newest metadata that this node knows, by which it serves clients. Any thread.
   std::shared_ptr<const MetadataView> view() const;
+  // The metadata that this node's own log gives, by which it places its replicas. Any thread.
+  std::shared_ptr<const MetadataView> own_view() const;
   // Why no more commands are applied; OK while they are.
   const absl::Status& stuck() const { return stuck_; }
 
@@ -141,6 +144,12 @@ class Controller final : public consensus::Replica::Owner,
   // True once this run has learned what the group has committed. Until then the view is the last
   // snapshot, and may lack topics and nodes that exist. Any thread.
   bool informed() const { return informed_.load(std::memory_order_acquire); }
+  // Makes committed metadata the view until the replica has reached it. Ignores older metadata.
+  void Adopt(std::shared_ptr<const MetadataView> fetched);
+  // Returns to the replica's own metadata.
+  void DropAdopted();
+  bool has_adopted() const;  // any thread
+
   absl::Status ApplyUpTo(Offset end);
   absl::Status ApplyRecord(const CommandRecord& record);
   void ApplyLater();
@@ -170,7 +179,8 @@ class Controller final : public consensus::Replica::Owner,
   std::multimap<Offset, absl::AnyInvocable<void()>> waiting_;
 
   mutable base::Mutex mutex_;
-  std::shared_ptr<const MetadataView> view_ CAIRN_GUARDED_BY(mutex_);
+  std::shared_ptr<const MetadataView> own_view_ CAIRN_GUARDED_BY(mutex_);
+  std::shared_ptr<const MetadataView> view_ CAIRN_GUARDED_BY(mutex_);  // own_view_, or a later one
   // Every request reads the view, so threads have copies with their own lock and reference count.
   static constexpr size_t kViewCopies = 31;
   static constexpr size_t kCacheLineBytes = 64;

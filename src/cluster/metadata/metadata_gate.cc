@@ -18,7 +18,7 @@ namespace cairn::cluster {
 namespace {
 
 constexpr int64_t kBarrierPauseNs = 200'000'000;
-// After the timeout a new barrier begins, because the node may have lost this controller.
+// After the timeout the metadata is fetched, because the disk of the local replica may hang.
 constexpr env::Polling kAppliedPolling{.interval_ns = 2'000'000, .timeout_ns = 2'000'000'000};
 // Longer than an election of the controller.
 constexpr int64_t kReportedWaitMs = 5'000;
@@ -78,28 +78,29 @@ bool MetadataGate::ChangedSinceSnapshot(TopicNumber topic) const {
 
 // ---- rule 2 ----
 
-MetadataGate::View MetadataGate::newest() const {
-  const View own = dependencies_.controller->view();
-  const base::MutexLock lock(mutex_);
-  return confirmed_ != nullptr && confirmed_->applied > own->applied ? confirmed_ : own;
-}
-
 bool MetadataGate::frozen() const {
   const auto replica = dependencies_.controller->shared_replica();
   return replica != nullptr && replica->closed();
 }
 
 bool MetadataGate::misses_changes() const {
-  return frozen() || dependencies_.peers->NeedsRelay(dependencies_.find_controller());
+  return frozen() || dependencies_.controller->has_adopted() ||
+         dependencies_.peers->NeedsRelay(dependencies_.find_controller());
 }
 
 void MetadataGate::Confirm(Done done) {
-  scope_.Post([this, posted = std::move(done)]() mutable {
-    queued_.push_back(std::move(posted));
-    if (!covered_.empty()) return;
-    waiting_since_ms_ = NowMs();
-    BeginBarrier();
-  });
+  scope_.Post([this, posted = std::move(done)]() mutable { Enqueue(std::move(posted)); });
+}
+
+void MetadataGate::Refresh() {
+  if (waiting_since_ms_ == kNoWait && !scope_.stopped()) Enqueue([](const View& /*confirmed*/) {});
+}
+
+void MetadataGate::Enqueue(Done done) {
+  queued_.push_back(std::move(done));
+  if (!covered_.empty()) return;
+  waiting_since_ms_ = NowMs();
+  BeginBarrier();
 }
 
 void MetadataGate::BeginBarrier() {
@@ -107,11 +108,14 @@ void MetadataGate::BeginBarrier() {
   queued_.clear();
 
   const View view = dependencies_.controller->view();
-  if (IsCurrentAlone(*view)) return Finish(view);
+  if (IsCurrentAlone(*view)) return Finish();
   asked_ = NodeToAsk(view->metadata);
   if (asked_ == NodeId()) return Retry(absl::UnavailableError("it knows no controller"));
   dependencies_.peers->CallOrRelay<calls::FindMetadataEnd>(
-      asked_, {}, scope_.Bind([this](const absl::StatusOr<MetadataEnd>& end) {
+      asked_, {},
+      scope_.Bind([this, known = view->applied](const absl::StatusOr<MetadataEnd>& end) {
+        // Only an accepted loss takes committed changes back.
+        if (end.ok() && end->offset < known) dependencies_.controller->DropAdopted();
         if (end.ok()) return AwaitApplied(end->offset);
         if (!absl::IsUnimplemented(end.status())) return Retry(end.status());
         // A controller before 0.5 has no read barrier, but commits an empty change.
@@ -151,12 +155,12 @@ bool MetadataGate::Follows() const {
 }
 
 void MetadataGate::AwaitApplied(Offset end) {
+  const auto is_applied = [this, end] { return dependencies_.controller->view()->applied >= end; };
   scope_.WaitUntil(
-      kAppliedPolling, [this, end] { return newest()->applied >= end || !Follows(); },
-      [this, end](bool /*holds*/) {
-        if (const View view = newest(); view->applied >= end) return Finish(view);
-        if (!Follows()) return Fetch(std::make_shared<MetadataView>(), Index(1), end);
-        Retry(absl::UnavailableError("its metadata is behind"));
+      kAppliedPolling, [this, is_applied] { return is_applied() || !Follows(); },
+      [this, is_applied, end](bool /*holds*/) {
+        if (is_applied()) return Finish();
+        Fetch(std::make_shared<MetadataView>(), Index(1), end);
       });
 }
 
@@ -171,7 +175,10 @@ void MetadataGate::Fetch(const std::shared_ptr<MetadataView>& copy, Index from, 
         const absl::Status replayed =
             fetched.ok() ? ReplayFetched(*fetched, *copy) : fetched.status();
         if (!replayed.ok()) return Retry(replayed);
-        if (copy->applied >= end) return Finish(copy);
+        if (copy->applied >= end) {
+          dependencies_.controller->Adopt(copy);
+          return Finish();
+        }
         if (fetched->entries.empty())
           return Retry(absl::UnavailableError("the controller's metadata is behind"));
         Fetch(copy, fetched->entries.back().header.end_index(), end);
@@ -183,12 +190,9 @@ void MetadataGate::Retry(const absl::Status& why) {
   scope_.After(kBarrierPauseNs, [this] { BeginBarrier(); });
 }
 
-void MetadataGate::Finish(const View& confirmed) {
+void MetadataGate::Finish() {
   failure_ = absl::OkStatus();
-  {
-    const base::MutexLock lock(mutex_);
-    confirmed_ = confirmed;
-  }
+  const View confirmed = dependencies_.controller->view();
   waiting_since_ms_ = queued_.empty() ? kNoWait : NowMs();
   for (Done& done : std::exchange(covered_, {})) done(confirmed);
   if (!queued_.empty()) BeginBarrier();

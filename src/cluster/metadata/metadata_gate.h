@@ -4,6 +4,8 @@
 //      and queue settings only after it has caught up once.
 //   2. An irreversible action first chooses what to delete, and then confirms its settings.
 //
+// A barrier that finds the local replica behind fetches the metadata, and makes it the node's view.
+//
 // The gate writes nothing to disk. Thread-safe, except the marked functions.
 #pragma once
 
@@ -57,13 +59,10 @@ class MetadataGate {
 
   // ---- rule 2 ----
 
-  // The metadata by which to choose. It is newer than the node's own while that is frozen, or cut
-  // off from the controller.
-  View newest() const;
   // True while the local replica of the metadata is closed, for example on a full disk.
   bool frozen() const;
-  // True while only a barrier tells the node of changes: it is frozen, or reaches the controller
-  // only through a peer.
+  // True while only a barrier tells the node of changes: it is frozen, reaches the controller
+  // only through a peer, or its replica has not reached the fetched metadata.
   bool misses_changes() const;
 
   // Calls `done`, on the controller's loop, with metadata that includes every change committed
@@ -77,6 +76,8 @@ class MetadataGate {
 
   // ---- on the controller's loop ----
 
+  // Begins a barrier, unless one is under way.
+  void Refresh();
   // A line for `cairn cluster why`, or "".
   std::string Trouble() const;
   // Drops the waiting calls, and all later ones.
@@ -86,6 +87,7 @@ class MetadataGate {
   static constexpr int64_t kNoWait = INT64_MAX;
 
   int64_t NowMs() const { return dependencies_.clock->MonotonicNs() / 1'000'000; }
+  void Enqueue(Done done);
   void BeginBarrier();
   bool IsCurrentAlone(const MetadataView& view) const;
   NodeId NodeToAsk(const Metadata& metadata) const;
@@ -95,7 +97,7 @@ class MetadataGate {
   // Replays the controller's log into `copy`, from index `from` until it reaches `end`.
   void Fetch(const std::shared_ptr<MetadataView>& copy, Index from, Offset end);
   void Retry(const absl::Status& why);
-  void Finish(const View& confirmed);
+  void Finish();
 
   const Dependencies dependencies_;
   const int64_t created_ms_ = NowMs();
@@ -108,7 +110,6 @@ class MetadataGate {
 
   mutable base::Mutex mutex_;
   std::set<TopicNumber> changed_topics_ CAIRN_GUARDED_BY(mutex_);
-  View confirmed_ CAIRN_GUARDED_BY(mutex_);  // by the last barrier; may be null
 };
 
 // Whether the group's topic exists in both, with equal settings.

@@ -114,6 +114,7 @@ void Commands::Begin(Command command, CommitOptions options, OutcomeDone done) {
     lease.reset();
     then(std::move(outcome));
   };
+  if (MayWithdrawAccess(command) && !options.dry_run) done = AfterConfirmation(std::move(done));
 
   options.timeout_ns = std::clamp<int64_t>(options.timeout_ns, 0, kMaxCommitTimeoutNs);
   const int64_t deadline_ns = core_.dependencies.clock->MonotonicNs() + options.timeout_ns;
@@ -131,6 +132,17 @@ void Commands::Begin(Command command, CommitOptions options, OutcomeDone done) {
     if (options.dry_run || !outcome.ok()) return then(std::move(outcome));
     CommitSteps(std::move(all), 0, deadline_ns, std::move(then));
   });
+}
+
+Commands::OutcomeDone Commands::AfterConfirmation(OutcomeDone done) {
+  return [this, then = std::move(done)](absl::StatusOr<Outcome> outcome) mutable {
+    if (!outcome.ok()) return then(std::move(outcome));
+    withdrawals_.Confirm([committed = *std::move(outcome),
+                          answer = std::move(then)](const absl::Status& confirmed) mutable {
+      if (!confirmed.ok()) return answer(confirmed);
+      answer(std::move(committed));
+    });
+  };
 }
 
 void Commands::CommitSteps(std::vector<Command> steps, size_t next, int64_t deadline_ns,
@@ -167,6 +179,11 @@ void Commands::CountRejection(const absl::Status& status) const {
 
 void Commands::StopWaiting() {
   core_.scope.Post([this] { pending_.StopWaiting(); });
+}
+
+void Commands::Stop() {
+  pending_.Stop();
+  withdrawals_.Stop();
 }
 
 // ---- the controller's side ----

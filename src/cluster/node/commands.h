@@ -15,6 +15,7 @@
 #include "cluster/node/commit_options.h"
 #include "cluster/node/node_core.h"
 #include "cluster/node/pending_commands.h"
+#include "cluster/node/withdrawals.h"
 #include "cluster/plan/command.h"
 
 namespace cairn::cluster {
@@ -38,7 +39,8 @@ class Commands {
   // Errors that have changed nothing: those of Apply and FitToAllNodes; UNAVAILABLE with NOT_LEADER
   // after the timeout; RESOURCE_EXHAUSTED with OVERLOADED beyond the user's share. The command
   // may take effect after DEADLINE_EXCEEDED, and after UNAVAILABLE with SHUTTING_DOWN or DISK_FULL.
-  // ABORTED without a reason may say that only the first steps were committed.
+  // ABORTED without a reason may say that only the first steps were committed. A committed
+  // withdrawal of access has the errors of Withdrawals::Confirm.
   void Run(Command command, const CommitOptions& options, Done done);
 
   struct Outcome {
@@ -61,6 +63,8 @@ class Commands {
   // The first controller of a cluster writes its first metadata.
   void OnControllerLeader(NodeId leader);
   PendingCommands& pending() { return pending_; }
+  // Answers all requests that are under way.
+  void Stop();
 
   // The controller's log may have lost blocks of producer IDs that are in use. So this node skips
   // some when it becomes the controller. Thread-safe.
@@ -74,6 +78,8 @@ class Commands {
   };
 
   void Begin(Command command, CommitOptions options, OutcomeDone done);
+  // Delays a successful outcome until the other nodes have confirmed the change.
+  OutcomeDone AfterConfirmation(OutcomeDone done);
   // Commits the steps from `next` on, one after the other.
   void CommitSteps(std::vector<Command> steps, size_t next, int64_t deadline_ns, OutcomeDone done);
   // Does everything that committing the steps does, on a copy of the metadata.
@@ -98,6 +104,7 @@ class Commands {
   const std::shared_ptr<base::SharedPool> pending_shares_ =
       base::SharedPool::New("changes that wait for the controller", kMaxPendingCommands);
   PendingCommands pending_{core_};
+  Withdrawals withdrawals_{core_};
   std::atomic<bool> skips_producer_ids_{false};
   std::atomic<bool> has_jumped_{false};  // this process has committed such a jump
 };

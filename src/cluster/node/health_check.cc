@@ -29,7 +29,7 @@ NodeHealth HealthCheck::Health() const {
   }
   // Such a node serves no Kafka client.
   health.replicas = core_.gate->CheckCaughtUp();
-  const auto view = core_.metadata();
+  const auto view = core_.controller->own_view();  // the node opens no other replicas
   if (view->metadata.next_topic == TopicNumber(1)) {
     health.replicas = absl::UnavailableError("the topic \"default\" is being created");
   }

@@ -161,9 +161,7 @@ absl::Status Node::Start() {
                     batch.deletes_keys ? Append::kTombstones : Append::kRecords);
               },
           .admit_on_one_disk =
-              [this](GroupId group) {
-                return AdmitOnOneDisk(core_.gate->newest()->metadata, group);
-              },
+              [this](GroupId group) { return AdmitOnOneDisk(core_.metadata()->metadata, group); },
           .on_excess = [this](GroupId group) { retention_->RequestPass(group); },
           .duties = core_.duties},
       core_.options.broker, core_.options.timeouts);
@@ -303,7 +301,7 @@ absl::Status Node::StartMember(NodeId first_voter) {
           .prepare = std::bind_front(&LossLoader::Prepare, &loss_acceptance_->loader())},
       core_.held, floor);
   core_.others_at_start.clear();
-  const Metadata projected_metadata = ProjectMetadata(*core_.controller->view(), *opened.log);
+  const Metadata projected_metadata = ProjectMetadata(*core_.controller->own_view(), *opened.log);
   core_.gate->NoteChanges(core_.metadata()->metadata, projected_metadata);
   for (const auto& [node, info] : projected_metadata.nodes) {
     if (node != identity.node && info.may_connect()) {
@@ -384,12 +382,8 @@ void Node::RunMember(std::unique_ptr<log::Log> log, consensus::CoreState state) 
             shortage_reporter_->TellShortage(loss_acceptance_->Troubles());
             repair_service_->Poll();
             scrubber_->Poll();
-            if (core_.gate->misses_changes() && core_.gate->waiting_ms() == 0) {
-              core_.gate->Confirm([this](const MetadataGate::View& newest) {
-                core_.arranger->FollowDeletions(newest->metadata);
-              });
-            }
-            core_.compactor->Poll(core_.gate->newest()->metadata,
+            if (core_.gate->misses_changes()) core_.gate->Refresh();
+            core_.compactor->Poll(core_.metadata()->metadata,
                                   Has(core_.metadata()->metadata, feature::kCompaction));
             core_.arranger->Tidy();
             joining_->GreetOthers();
@@ -454,7 +448,7 @@ void Node::OnMetadata(const std::shared_ptr<const MetadataView>& view) {
     core_.clock_watch->Poll(view->metadata);
   }
   RequireFeaturesOf(view->metadata);
-  if (!core_.rollback->went_back()) core_.arranger->Follow(view);
+  if (!core_.rollback->went_back()) core_.arranger->Follow(core_.controller->own_view(), view);
 }
 
 void Node::PublishAccessRules(const Metadata& metadata) const {

@@ -151,7 +151,9 @@ class Node final : public broker::Broker {
     producer_ids_.Allocate(std::move(done));
   }
   broker::BrokerStats stats() const override { return core_.host->stats(); }
+  // As Controller::view and Controller::own_view.
   std::shared_ptr<const MetadataView> metadata() const { return core_.metadata(); }
+  std::shared_ptr<const MetadataView> own_metadata() const { return core_.controller->own_view(); }
 
   // ---- state; NodeCore explains the functions of the same name ----
   NodeId id() const { return core_.id(); }

@@ -75,7 +75,7 @@ void Node::Stop() {
     core_.loop().Post([&] {
       if (core_.supervisor != nullptr) core_.supervisor->Stop();
       if (core_.gate != nullptr) core_.gate->Stop();
-      commands_.pending().Stop();
+      commands_.Stop();
       repair_service_->Stop();
       verifier_->Stop();
       references_->Stop();

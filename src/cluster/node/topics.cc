@@ -37,13 +37,6 @@ absl::StatusOr<const Topic*> FindServedTopic(const NodeCore& core, std::string_v
       !caught_up.ok() && (topic == nullptr || core.gate->ChangedSinceSnapshot(topic->number));
   if (may_be_outdated) return caught_up;
   if (topic == nullptr) return NoSuchTopic(name);
-  if (core.gate->frozen() && core.gate->newest()->metadata.FindTopic(topic->number) == nullptr) {
-    return base::MakeError(
-        absl::StatusCode::kUnavailable,
-        base::StrCat("topic \"", name,
-                     "\" was deleted after this node's metadata froze; try another node"),
-        base::reason::kNotLeader);
-  }
   return topic;
 }
 

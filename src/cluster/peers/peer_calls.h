@@ -116,7 +116,7 @@ using ReportChanges = PeerCall<43, GroupChanges, NoPayload, 5'000>;
 // The nodes that the sender hears, to all of them.
 using Contacts = PeerCall<44, ContactReport, NoPayload, 5'000>;
 // Method 15 is declared in groups/group_calls.h, 40 to 42 in transactions/transaction_calls.h, 45
-// in relayed_call.h, 46 in replicas/verify_call.h, 47 in rollback/mark_call.h, and 50 in
-// node/metadata_end.h.
+// in relayed_call.h, 46 in replicas/verify_call.h, 47 in rollback/mark_call.h, 50 in
+// node/metadata_end.h, and 52 in node/withdrawals.h.
 
 }  // namespace cairn::cluster::calls

@@ -61,21 +61,21 @@ Arranger::Arranger(Dependencies dependencies, const std::vector<GroupId>& held, 
   for (const GroupId group : dependencies_.host->unremoved()) lives_[group].state = State::kRefused;
 }
 
-void Arranger::Follow(std::shared_ptr<const MetadataView> view) {
+void Arranger::Follow(std::shared_ptr<const MetadataView> own,
+                      std::shared_ptr<const MetadataView> newest) {
   CAIRN_DCHECK_ON(*dependencies_.loop);
-  const auto before = std::exchange(view_, std::move(view));
+  FollowReplicas(std::move(own));
+  FollowSettings(std::move(newest));
+}
+
+void Arranger::FollowReplicas(std::shared_ptr<const MetadataView> own) {
+  const auto before = std::exchange(view_, std::move(own));
   if (dependencies_.gate->caught_up()) {
     for (const GroupId group : std::exchange(outdated_, {})) Arrange(group);
   }
 
   const auto look_at = [this](const Topic& topic) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) Arrange(topic.group(i));
-  };
-  const auto change = [this](const Topic& topic) {
-    for (size_t i = 0; i < topic.partitions.size(); ++i) {
-      dependencies_.host->ChangeSettings(topic.group(i), topic.settings,
-                                         topic.partitions[i].deleted_before);
-    }
   };
 
   const bool reaches_floor =
@@ -85,10 +85,7 @@ void Arranger::Follow(std::shared_ptr<const MetadataView> view) {
     known.reserve(lives_.size());
     for (const auto& [group, life] : lives_) known.push_back(group);
     for (const GroupId group : known) Arrange(group);
-    for (const auto& [number, topic] : view_->metadata.topics) {
-      look_at(topic);
-      change(topic);  // an open replica has the settings of older metadata
-    }
+    for (const auto& [number, topic] : view_->metadata.topics) look_at(topic);
     return;
   }
 
@@ -96,19 +93,28 @@ void Arranger::Follow(std::shared_ptr<const MetadataView> view) {
       before->metadata.topics, view_->metadata.topics,
       [&](TopicNumber, const Topic* old, const Topic* now) {
         look_at(now != nullptr ? *now : *old);
-        if (now != nullptr) change(*now);
       });
 }
 
-void Arranger::FollowDeletions(const Metadata& newest) const {
-  for (const auto& hosted : dependencies_.host->All()) {
-    const Topic* const topic = newest.FindTopic(TopicOf(hosted->spec.group));
-    const PartitionInfo* const partition = newest.FindPartition(hosted->spec.group);
-    const bool is_same = partition != nullptr && topic->id == hosted->spec.topic.id;
-    if (is_same && hosted->partition != nullptr) {
-      hosted->partition->DeleteBefore(partition->deleted_before);
-    }
-  }
+void Arranger::FollowSettings(std::shared_ptr<const MetadataView> newest) {
+  const auto before = std::exchange(newest_, std::move(newest));
+  if (before == nullptr) return;  // no replica is open yet
+
+  decltype(Metadata::topics)::ForEachDifference(
+      before->metadata.topics, newest_->metadata.topics,
+      [this](TopicNumber, const Topic* /*old*/, const Topic* now) {
+        if (now == nullptr) return;
+        for (size_t i = 0; i < now->partitions.size(); ++i) ApplySettings(*now, i);
+      });
+}
+
+void Arranger::ApplySettings(const Topic& topic, size_t partition) const {
+  const GroupId group = topic.group(partition);
+  const auto hosted = dependencies_.host->Find(group);
+  // Metadata that was given up may have given the number to another topic.
+  if (hosted == nullptr || hosted->spec.topic.id != topic.id) return;
+  dependencies_.host->ChangeSettings(group, topic.settings,
+                                     topic.partitions[partition].deleted_before);
 }
 
 void Arranger::Tidy() {
@@ -286,10 +292,9 @@ void Arranger::OnOpened(GroupId group, bool founds) {
   if (hosted == nullptr) return;  // the host is stopping
 
   // Apply the changes that came while the replica was being opened.
-  const PartitionInfo* const partition = view_->metadata.FindPartition(group);
-  if (partition != nullptr) {
-    const Topic& topic = *view_->metadata.FindTopic(TopicOf(group));
-    dependencies_.host->ChangeSettings(group, topic.settings, partition->deleted_before);
+  if (newest_->metadata.FindPartition(group) != nullptr) {
+    ApplySettings(*newest_->metadata.FindTopic(TopicOf(group)),
+                  static_cast<size_t>(PartitionOf(group).value()));
   }
   if (IsWorthAnotherTry(*hosted)) {
     restless_.insert(group);

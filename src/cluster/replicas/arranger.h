@@ -70,10 +70,9 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
   // reaches `floor`.
   Arranger(Dependencies dependencies, const std::vector<GroupId>& held, Offset floor);
 
-  // The metadata changed.
-  void Follow(std::shared_ptr<const MetadataView> view);
-  // Applies the deletions of records in `newest`, which the node's own metadata may lack.
-  void FollowDeletions(const Metadata& newest) const;
+  // The metadata changed. Replicas are opened and removed by `own`, which survives a restart. The
+  // settings of topics and the deletions of records come from `newest`.
+  void Follow(std::shared_ptr<const MetadataView> own, std::shared_ptr<const MetadataView> newest);
   // Retries unfinished steps. Call it about once a second.
   void Tidy();
   // Reopens a replica after the repair of its log, or after an accepted loss.
@@ -112,6 +111,9 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
     consensus::ForcedConfiguration forced = {};  // confirmed, for the next opening only
   };
 
+  void FollowReplicas(std::shared_ptr<const MetadataView> own);
+  void FollowSettings(std::shared_ptr<const MetadataView> newest);
+  void ApplySettings(const Topic& topic, size_t partition) const;
   void Arrange(GroupId group);
   void LookAtOpen(GroupId group, const PartitionInfo* partition);
   void Open(GroupId group, const Topic& topic, const PartitionInfo& partition, bool held);
@@ -135,8 +137,9 @@ class Arranger : public std::enable_shared_from_this<Arranger> {
   const Dependencies dependencies_;
   const Offset floor_;
   env::Scope scope_;
-  std::shared_ptr<const MetadataView> view_;  // null before the first Follow
-  std::set<GroupId> outdated_;                // to open when the node has caught up
+  std::shared_ptr<const MetadataView> view_;    // null before the first Follow
+  std::shared_ptr<const MetadataView> newest_;  // view_, or a later one
+  std::set<GroupId> outdated_;                  // to open when the node has caught up
   std::set<GroupId> confirming_;
   std::map<GroupId, Life> lives_;
   std::set<GroupId> restless_;  // to check in the next Tidy

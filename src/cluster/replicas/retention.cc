@@ -30,7 +30,7 @@ void Retention::RunPass() {
   is_choosing_ = true;
   pass_duty_.MarkDue();
 
-  const MetadataGate::View view = core_.gate->newest();
+  const MetadataGate::View view = core_.metadata();
   const base::Gather<Choices> pass(core_.scope.Bind([this](Choices choices) {
     is_choosing_ = false;
     pass_duty_.Report(absl::OkStatus());
@@ -49,7 +49,7 @@ void Retention::RequestPass(GroupId group) {
       requested_.erase(group);
       OnChosen(std::move(choices));
     }));
-    Choose(hosted, core_.gate->newest(), pass);
+    Choose(hosted, core_.metadata(), pass);
   });
 }
 

@@ -50,7 +50,7 @@ Scrubber::Scrubber(NodeCore& core, Verifier& verifier)
       position_duty_(core.duties, telemetry::Duty::kNodeState, "the position of scrubbing") {}
 
 int64_t Scrubber::IntervalMs() const {
-  return core_.gate->newest()->metadata.settings.scrub_interval_ms;
+  return core_.metadata()->metadata.settings.scrub_interval_ms;
 }
 
 void Scrubber::Poll() {

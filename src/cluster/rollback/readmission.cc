@@ -114,7 +114,7 @@ void Readmission::MarkPartitions(const MetadataGate::View& view) {
     duty_.Report(stored);
     if (core_.rollback->went_back()) return;
     opens_replicas_ = true;
-    core_.arranger->Follow(core_.metadata());
+    core_.arranger->Follow(core_.controller->own_view(), core_.metadata());
   };
   auto mark = core_.scope.Bind(
       [this, on_stored, marked = std::move(groups)](const absl::Status& removed) mutable {

@@ -36,7 +36,7 @@ bool HasAcknowledgedNothing(const ReplicaEnd& end) {
 void UnusedPartitions::Poll() {
   if (core_.NowMs() < next_check_ms_) return;
 
-  const auto view = core_.metadata();
+  const auto view = core_.controller->own_view();
   std::map<NodeId, MarkedReplicas> by_other;
   for (const auto& hosted : core_.host->Troubled()) {
     const auto& replica = hosted->replica;
@@ -59,7 +59,7 @@ void UnusedPartitions::Poll() {
 }
 
 void UnusedPartitions::OnEnds(NodeId other, const MarkedReplicas& marked, const ReplicaEnds& ends) {
-  const auto view = core_.metadata();
+  const auto view = core_.controller->own_view();
   for (const ReplicaEnd& end : ends.replicas) {
     const auto found = marked.find(end.group);
     if (found == marked.end() || !HasAcknowledgedNothing(end)) continue;

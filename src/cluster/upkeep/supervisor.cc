@@ -97,7 +97,7 @@ void Supervisor::OnLooked() {
 void Supervisor::WhenNodesAreHeard(absl::AnyInvocable<void()> done) {
   CAIRN_DCHECK_ON(*dependencies_.loop);
   if (scope_.stopped()) return done();
-  LookWhoAnswers(dependencies_.controller->view()->metadata, NowMs());
+  LookWhoAnswers(dependencies_.controller->own_view()->metadata, NowMs());
   if (!awaits_node_) return done();
   when_heard_.push_back(std::move(done));
 }
@@ -111,7 +111,7 @@ bool Supervisor::IsController() const { return dependencies_.controller->replica
 void Supervisor::Tick() {
   CAIRN_DCHECK_ON(*dependencies_.loop);
   const int64_t now_ms = NowMs();
-  const auto view = dependencies_.controller->view();
+  const auto view = dependencies_.controller->own_view();
   const bool controller = IsController();
   if (controller && !was_controller_) {
     observed_ = {};
@@ -273,7 +273,7 @@ void Supervisor::LookWhoIsUnwanted(const Metadata& metadata, int64_t now_ms) {
 }
 
 absl::Status Supervisor::CheckLetGo(NodeId node) {
-  const auto view = dependencies_.controller->view();
+  const auto view = dependencies_.controller->own_view();
   const NodeInfo* const info = view->metadata.FindNode(node);
   // The command's own errors take precedence.
   if (info == nullptr || !info->is_member() || info->state == NodeState::kActive) {

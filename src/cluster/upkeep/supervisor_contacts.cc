@@ -78,7 +78,7 @@ void Supervisor::TakeContacts(NodeId from, ContactReport report) {
   dependencies_.host->counters().raft.disks.NotePeer(from, stalls, NowMs());
 
   const bool has_changed = contacts_.Take(from, std::move(report), NowMs());
-  if (has_changed) LookWhoAnswers(dependencies_.controller->view()->metadata, NowMs());
+  if (has_changed) LookWhoAnswers(dependencies_.controller->own_view()->metadata, NowMs());
 }
 
 std::set<NodeId> Supervisor::Recipients() const {

@@ -209,7 +209,7 @@ void Supervisor::SendReport() {
   }
   reported_ms_ = now_ms;
 
-  const auto view = dependencies_.controller->view();
+  const auto view = dependencies_.controller->own_view();
   if (controller != dependencies_.self &&
       !Supports(view->metadata, controller, feature::kReportChanges)) {
     return SendWholeReport(controller, Supports(view->metadata, controller, feature::kLagReports));
@@ -313,7 +313,7 @@ void Supervisor::AnnounceLags(bool has_changed) {
   if (lacks_metadata) announced_lags_.lacks_metadata.emplace(true);
   announced_lags_ms_ = now_ms;
 
-  const auto view = dependencies_.controller->view();
+  const auto view = dependencies_.controller->own_view();
   std::set<NodeId> recipients = Recipients();
   std::erase_if(recipients, [&view](NodeId node) {
     return !Supports(view->metadata, node, feature::kLagReports);

@@ -22,6 +22,7 @@ std::shared_ptr<Coordinator::Live> Coordinator::InstallShareGroup(const ShareTab
       .reader = dependencies_.coordinators->share_agents().NextReader(),
       .random = dependencies_.random,
       .topics = dependencies_.topics,
+      .barrier = barrier_,
       .write = [this, group](
                    std::vector<std::string> records, size_t growth,
                    Done done) { WriteMembers(group, growth, std::move(records), std::move(done)); },

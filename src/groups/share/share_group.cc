@@ -69,9 +69,16 @@ ShareGroup::ShareGroup(Dependencies dependencies, const ShareTable& stored)
 
 cluster::Node& ShareGroup::node() const { return dependencies_.coordinators.node(); }
 
-void ShareGroup::AwaitSettings(TopicBarrier& barrier) {
+void ShareGroup::AwaitSettings() {
   awaits_settings_ = true;
-  barrier.Await(scope_.Guard([this](bool /*is_confirmed*/) { awaits_settings_ = false; }));
+  ConfirmSettings();
+}
+
+void ShareGroup::ConfirmSettings() {
+  dependencies_.barrier.Await(scope_.Guard([this](bool is_confirmed) {
+    const bool is_first = std::exchange(awaits_settings_, false);
+    if (is_first || is_confirmed) may_miss_settings_ = !is_confirmed;
+  }));
 }
 
 // A node that has just started may have old settings.
@@ -92,6 +99,7 @@ const ShareQueue::Conditions& ShareGroup::Refresh() {
     settings_ =
         cluster::WithQueueDefaults(cluster::SettingsOfGroup(view->metadata.group_settings, id_));
     declared_ = cluster::DeclaredTopics(settings_);
+    is_paused_ = TextOf(settings_, cluster::kQueuePaused) == "true";
     conditions_.rules = DeliveryRulesOf(settings_);
     if (is_informed) conditions_.rules.discards = cluster::DiscardsOf(settings_);
     conditions_.is_managed = Has(view->metadata, cluster::feature::kManagedQueues);
@@ -99,17 +107,8 @@ const ShareQueue::Conditions& ShareGroup::Refresh() {
       return owner.metadata()->metadata.GapsOf(id.topic, id.partition);
     };
   }
-  RefreshPause();
+  conditions_.is_paused = is_paused_ || may_miss_settings_;
   return conditions_;
-}
-
-// A barrier tells a node with frozen metadata of the pause, too.
-void ShareGroup::RefreshPause() {
-  const auto view = node().gate().newest();
-  if (pause_version_ == view->applied) return;
-  pause_version_ = view->applied;
-  const auto settings = cluster::SettingsOfGroup(view->metadata.group_settings, id_);
-  conditions_.is_paused = TextOf(settings, cluster::kQueuePaused) == "true";
 }
 
 void ShareGroup::MeasureRoom() {
@@ -359,6 +358,7 @@ void ShareGroup::Poll(int64_t /*now_ns*/) {
   const int64_t now_ms = Refresh().now_ms;
   const bool ticks = now_ms >= next_tick_ms_;
   if (ticks) next_tick_ms_ = now_ms + kShareTickMs;
+  if (ticks && may_miss_settings_) ConfirmSettings();
 
   for (auto& [node_id, agent] : agents_) {
     if (!ticks || now_ms - agent.watched_ms < kShareWatchMs) continue;
@@ -455,7 +455,7 @@ GroupRecord ShareGroup::Record(int64_t now_ms) const {
 
 QueueReport ShareGroup::Report() const {
   QueueReport report{.dead_letter_error = WhyFailedJobsWait(), .outcomes = queue_.outcomes()};
-  if (conditions_.is_paused) report.paused.emplace(true);
+  if (is_paused_) report.paused.emplace(true);
   if (!warning_.empty()) report.warning.emplace(warning_);
 
   const int64_t wall_ms = node().clock().WallMs();

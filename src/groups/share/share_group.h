@@ -42,6 +42,7 @@ class ShareGroup final : public AnyGroup {
     env::Executor& reader;
     env::Random& random;
     const TopicCatalog& topics;
+    TopicBarrier& barrier;
     // The coordinator's log. The group lives until `done` of a write has run.
     std::function<void(std::vector<std::string> records, size_t growth, Done done)> write;
     std::function<void(Done done)> confirm;
@@ -55,8 +56,9 @@ class ShareGroup final : public AnyGroup {
   // The group did not exist before. If its first request is an exchange, the answer says so.
   void NoteCreated() { is_new_ = true; }
   // For a group that was loaded: the previous coordinator may have known of a pause that this node
-  // has missed. Exchanges are refused until the barrier has passed or given up.
-  void AwaitSettings(TopicBarrier& barrier);
+  // has missed. It delivers nothing until a barrier has passed. Exchanges are refused during the
+  // first one; if that gives up, they continue as in a paused queue.
+  void AwaitSettings();
 
   // ---- workers ----
   void HandleHeartbeat(ShareBeat beat, absl::AnyInvocable<void(const ShareBeatAnswer&)> done);
@@ -119,7 +121,7 @@ class ShareGroup final : public AnyGroup {
   cluster::Node& node() const;
   // Updates conditions_. Each event begins with it, and ends with Store.
   const ShareQueue::Conditions& Refresh();
-  void RefreshPause();
+  void ConfirmSettings();
   // Writes the changes, and acts on them. Returns false if there were none.
   bool Store(std::vector<std::string> records = {}, size_t growth = 0);
   void AfterWrites(Done done);
@@ -179,8 +181,9 @@ class ShareGroup final : public AnyGroup {
   const std::string id_;
   env::Scope scope_{dependencies_.executor};
   int64_t settings_version_ = -1;  // This is a version of the catalog.
-  std::optional<Offset> pause_version_;
   cluster::GroupSettings settings_;
+  bool is_paused_ = false;          // by settings_
+  bool may_miss_settings_ = false;  // The barrier of AwaitSettings has given up.
   std::vector<std::string> declared_;
   ShareQueue::Conditions conditions_;
   ShareQueue queue_;

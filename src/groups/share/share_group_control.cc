@@ -31,18 +31,18 @@ void ShareGroup::Control(const QueueControlCall& call, AnswerDone<QueueControlCa
   }
 
   if (call.action == Action::kApplySettings) {
-    return dependencies_.coordinators.EnableShareGroups(env::On(
-        dependencies_.executor, [this, stopped = scope_.stop_flag(),
-                                 then = std::move(done)](const absl::Status& status) mutable {
-          if (*stopped || !status.ok()) {
+    return dependencies_.barrier.Await(
+        [this, stopped = scope_.stop_flag(), then = std::move(done)](bool is_confirmed) mutable {
+          if (*stopped || !is_confirmed) {
             return then(QueueControlAnswer{ErrorCode::kCoordinatorLoading});
           }
+          may_miss_settings_ = false;
           Refresh();
           StartOwnTopics();
           Store();
           then(QueueControlAnswer{starting_topics_.empty() ? ErrorCode::kNone
                                                            : ErrorCode::kCoordinatorLoading});
-        }));
+        });
   }
 
   if (!UpdateClaim(call)) return done(QueueControlAnswer{.lacks_claim = true});

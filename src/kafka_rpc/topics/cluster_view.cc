@@ -28,7 +28,7 @@ bool HasLostBroker(const Services& services) {
 
 ClusterView::ClusterView(const Services& services, const Call& call)
     : services_(services),
-      view_(services.node.gate().newest()),
+      view_(services.node.metadata()),
       one_broker_(SeesOneBroker(services, call)),
       cluster_id_(view_->metadata.cluster_id.ToString()) {
   for (const auto& [id, node] : metadata().nodes) {

@@ -125,7 +125,7 @@ void ReadConfirmedGroupOffsets(
   context.groups.ConfirmMetadata([&context, &offsets, kept = *std::move(read),
                                   then = std::move(done)](const absl::Status& confirmed) mutable {
     if (!confirmed.ok()) return then(confirmed);
-    const auto view = context.node.gate().newest();
+    const auto view = context.node.metadata();
     const auto current = std::ranges::count_if(offsets, [&view](const v1::GroupOffset& one) {
       const cluster::Topic* const topic = view->metadata.FindTopic(one.topic());
       return one.topic_id().empty() || (topic != nullptr && topic->id.ToString() == one.topic_id());

@@ -58,7 +58,7 @@ class KafkaTopicWatcher final : public KafkaClient {
       const Machine& machine = cluster_.machine(number);
       if (!machine.up() || !cluster_.Belongs(machine)) continue;
       newest_.term = std::max(newest_.term, machine.node().controller_term());
-      const auto view = machine.node().gate().newest();
+      const auto view = machine.node().metadata();
       if (newest_.view == nullptr || view->applied > newest_.view->applied) newest_.view = view;
     }
   }

@@ -94,6 +94,8 @@ inline constexpr Feature kClientLists{8, "listing clients"};
 inline constexpr Feature kLeaderRacks{8, "preferred racks for leaders"};
 inline constexpr Feature kArchivedEnds{8, "recording how far the archive reaches"};
 inline constexpr Feature kTimeFailures{9, "jobs that fail by their delivery time"};
+inline constexpr Feature kWithdrawals{9, "confirming withdrawals of access"};
+inline constexpr Feature kSeveralAuthors{9, "dead letters with several authors"};
 }  // namespace feature
 
 // The feature with the higher level; `a` if the levels are equal.

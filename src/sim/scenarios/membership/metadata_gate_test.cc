@@ -1,8 +1,9 @@
-// Nodes that have missed a change of the metadata delete nothing by the old settings
-// (docs/adr/0062).
+// Nodes that have missed a change of the metadata delete nothing by the old settings, and follow
+// the change if a peer can tell them of it (docs/adr/0062).
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -10,9 +11,11 @@
 #include "archive/object_names.h"
 #include "broker/internal_topic.h"
 #include "cluster/plan/settings/share_settings.h"
+#include "env/posix.h"
 #include "groups/groups_topic.h"
 #include "groups/share/call_with_retries.h"
 #include "groups/share/share_calls.h"
+#include "operations/catalog.h"
 #include "sim/checks/last_values.h"
 #include "sim/sim_cluster_testing.h"
 
@@ -80,6 +83,51 @@ class MetadataGateTest : public SimClusterTest {
     return world_.store.Objects().contains(archive::ObjectName(folder, Offset()));
   }
 
+  // Whether a worker at `machine` gets one of the first ten jobs of "t" from the queue "q".
+  bool GetsJob(Machine& machine) {
+    const groups::ShareExchangeCall call{
+        .group = "q",
+        .node = machine.node().id(),
+        .run = 1,
+        .ticket = ++ticket_,
+        .partitions = {{"t", topic()->id, 0}},
+        .steps = {{.worker = "w", .max_records = 1, .sources = {{0, 10}}}}};
+    const auto has_job = std::make_shared<std::optional<bool>>();
+    groups::CallWithRetries(machine.groups(), call, [has_job](const auto& answer) {
+      ASSERT_TRUE(answer.ok()) << answer.status();
+      *has_job = !answer->steps.at(0).grants.empty();
+    });
+    EXPECT_TRUE(RunUntil([&] { return has_job->has_value(); }));
+    return has_job->value_or(false);
+  }
+
+  // Pauses "q" while node 4 is cut off, and then makes that node its coordinator.
+  void MoveCoordinatorPastPause() {
+    Place("t", {});
+    Produce(10);
+    const NodeId controller = holder().node().LeaderOf(cluster::kControllerGroup);
+    const NodeId first(controller == NodeId(1) ? 3 : 1);
+    Machine& coordinator = cluster_.machine(cluster_.MachineOf(first).value());
+    cluster::CreateTopic create{.name = std::string(broker::kGroupsTopic.name),
+                                .replication_factor = 2};
+    create.settings = broker::Apply({}, groups::GroupsTopicSettings());
+    create.partitions.assign(broker::kGroupsTopic.partitions, {first, NodeId(4)});
+    cluster_.OrderAndWait(create);
+    ASSERT_TRUE(RunUntil([&] { return cluster_.Unsettled(true).empty(); }));
+    bool has_job = false;
+    ASSERT_TRUE(RunUntil([&] { return has_job = has_job || GetsJob(coordinator); }));
+
+    CutOff();
+    Change(cluster::ConfigureGroup{"q", {{std::string(cluster::kQueuePaused.name), "true"}}});
+    const GroupId group = cluster_.Metadata()
+                              ->metadata.FindTopic(create.name)
+                              ->group(static_cast<size_t>(broker::kGroupsTopic.PartitionOf("q")));
+    const auto led = coordinator.node().host().Find(group);
+    led->loop->Post([led] { EXPECT_TRUE(led->replica->Transfer(NodeId(4)).ok()); });
+    ASSERT_TRUE(RunUntil([&] { return holder().node().LeadershipOf(group).serves_here; }));
+  }
+
+  int64_t ticket_ = 0;
   size_t number_ = 0;
   GroupId group_;
 };
@@ -105,26 +153,6 @@ TEST_F(MetadataGateTest, ALiftedRetentionRemovesNothingFromDiskOrArchive) {
 class RelayedBarrierTest : public MetadataGateTest {
  protected:
   RelayedBarrierTest() { cluster_.machine(1).SetVersion("0.7.0"); }
-
-  // Whether a worker at `machine` gets one of the first ten jobs of "t" from the queue "q".
-  bool GetsJob(Machine& machine) {
-    const groups::ShareExchangeCall call{
-        .group = "q",
-        .node = machine.node().id(),
-        .run = 1,
-        .ticket = ++ticket_,
-        .partitions = {{"t", topic()->id, 0}},
-        .steps = {{.worker = "w", .max_records = 1, .sources = {{0, 10}}}}};
-    const auto has_job = std::make_shared<std::optional<bool>>();
-    groups::CallWithRetries(machine.groups(), call, [has_job](const auto& answer) {
-      ASSERT_TRUE(answer.ok()) << answer.status();
-      *has_job = !answer->steps.at(0).grants.empty();
-    });
-    EXPECT_TRUE(RunUntil([&] { return has_job->has_value(); }));
-    return has_job->value_or(false);
-  }
-
-  int64_t ticket_ = 0;
 };
 
 TEST_F(RelayedBarrierTest, ALiftedRetentionRemovesNothingAndNothingWaits) {
@@ -141,34 +169,128 @@ TEST_F(RelayedBarrierTest, ALiftedRetentionRemovesNothingAndNothingWaits) {
 }
 
 TEST_F(RelayedBarrierTest, AQueueStaysPausedAtANewCoordinatorThatHasMissedThePause) {
-  Place("t", {});
-  Produce(10);
-  const NodeId controller = holder().node().LeaderOf(cluster::kControllerGroup);
-  const NodeId first(controller == NodeId(1) ? 3 : 1);
-  Machine& coordinator = cluster_.machine(cluster_.MachineOf(first).value());
-  cluster::CreateTopic create{.name = std::string(broker::kGroupsTopic.name),
-                              .replication_factor = 2};
-  create.settings = broker::Apply({}, groups::GroupsTopicSettings());
-  create.partitions.assign(broker::kGroupsTopic.partitions, {first, NodeId(4)});
-  cluster_.OrderAndWait(create);
-  ASSERT_TRUE(RunUntil([&] { return cluster_.Unsettled(true).empty(); }));
-  bool has_job = false;
-  ASSERT_TRUE(RunUntil([&] { return has_job = has_job || GetsJob(coordinator); }));
-
-  CutOff();
-  ASSERT_TRUE(RunUntil([&] { return holder().node().gate().misses_changes(); }));
-  Change(cluster::ConfigureGroup{"q", {{std::string(cluster::kQueuePaused.name), "true"}}});
-  const GroupId group = cluster_.Metadata()
-                            ->metadata.FindTopic(create.name)
-                            ->group(static_cast<size_t>(broker::kGroupsTopic.PartitionOf("q")));
-  const auto led = coordinator.node().host().Find(group);
-  led->loop->Post([led] { EXPECT_TRUE(led->replica->Transfer(NodeId(4)).ok()); });
-  ASSERT_TRUE(RunUntil([&] { return holder().node().LeadershipOf(group).serves_here; }));
+  ASSERT_NO_FATAL_FAILURE(MoveCoordinatorPastPause());
   EXPECT_FALSE(GetsJob(holder()));
 
   Change(cluster::ConfigureGroup{"q", {{std::string(cluster::kQueuePaused.name), std::nullopt}}});
   Reconnect();
   EXPECT_TRUE(GetsJob(holder()));
+}
+
+TEST_F(MetadataGateTest, ANewCoordinatorDeliversNothingUntilABarrierSucceeds) {
+  ASSERT_NO_FATAL_FAILURE(MoveCoordinatorPastPause());
+  EXPECT_FALSE(GetsJob(holder()));
+  ASSERT_TRUE(RunUntil([&] { return holder().node().gate().waiting_ms() > 5'000; }));
+  EXPECT_FALSE(GetsJob(holder()));
+
+  Change(cluster::ConfigureGroup{"q", {{std::string(cluster::kQueuePaused.name), std::nullopt}}});
+  Reconnect();
+  EXPECT_TRUE(GetsJob(holder()));
+}
+
+TEST_F(RelayedBarrierTest, TheSettingsOfATopicReachItsReplica) {
+  Place("t", TableSettings());
+  ASSERT_TRUE(hosted()->partition->is_compacted());
+  CutOff();
+  Alter({.cleanup_policy = broker::kCleanupDelete});
+  EXPECT_TRUE(RunUntil([&] { return !hosted()->partition->is_compacted(); }));
+  EXPECT_LT(holder().node().own_metadata()->applied, holder().node().metadata()->applied);
+
+  // The replica passes through the older settings again.
+  Alter(TableSettings());
+  ASSERT_TRUE(RunUntil([&] { return hosted()->partition->is_compacted(); }));
+  Reconnect();
+  EXPECT_TRUE(hosted()->partition->is_compacted());
+  EXPECT_FALSE(holder().node().gate().misses_changes());
+}
+
+class WithdrawalTest : public RelayedBarrierTest {
+ protected:
+  WithdrawalTest() { world_.uses_acls = world_.has_passwords = true; }
+
+  void SetUp() override {
+    ASSERT_NO_FATAL_FAILURE(RelayedBarrierTest::SetUp());
+    constexpr auto kHash = security::ScramHash::kSha256;
+    const auto records = security::NewRecords("password", env::SystemRandom());
+    Change(cluster::ChangeAcls{.add = {rule_}});
+    Change(cluster::SetUser{.name = "alice", .passwords = {{kHash, records.at(kHash)}}});
+    ASSERT_TRUE(KnowsAlice());
+    ASSERT_TRUE(AllowsAlice());
+  }
+
+  bool KnowsAlice() { return holder().users()->users.contains("alice"); }
+  bool AllowsAlice() {
+    return holder().access().May({.subject = "alice"}, operations::kConsume.permission,
+                                 {.name = "t"});
+  }
+  // Runs the command, and expects `holds` at the moment of a successful answer.
+  absl::Status Withdraw(const cluster::Command& command, const std::function<bool()>& holds) {
+    const auto result = std::make_shared<std::optional<absl::Status>>();
+    cluster_.machine(0).node().commands().Run(command, cluster::CommitOptions(),
+                                              [result, holds](const auto& answer) {
+                                                EXPECT_TRUE(!answer.ok() || holds());
+                                                *result = answer.status();
+                                              });
+    EXPECT_TRUE(RunUntil([&] { return result->has_value(); }));
+    return result->value_or(absl::UnknownError("no answer"));
+  }
+  absl::Status DeleteAlice() {
+    return Withdraw(cluster::DeleteUser{.name = "alice"},
+                    [this] { return !holder().up() || !KnowsAlice(); });
+  }
+
+  const security::AclRule rule_{
+      .resource = security::AclResource::kTopic, .name = "t", .principal = "User:alice"};
+};
+
+TEST_F(WithdrawalTest, IsInEffectBehindABrokenLinkWhenTheCommandReturns) {
+  CutOff();
+  EXPECT_EQ(Withdraw(cluster::ChangeAcls{.remove = {rule_}}, [&] { return !AllowsAlice(); }),
+            absl::OkStatus());
+  EXPECT_EQ(DeleteAlice(), absl::OkStatus());
+
+  // The replica passes through the older rules again.
+  world_.network.HealAll();
+  EXPECT_TRUE(RunUntil([&] {
+    EXPECT_FALSE(AllowsAlice() || KnowsAlice());
+    return !holder().node().gate().misses_changes();
+  }));
+}
+
+TEST_F(WithdrawalTest, IsInEffectOnANodeWhoseDiskHangs) {
+  holder().SetHangs(true);
+  EXPECT_EQ(DeleteAlice(), absl::OkStatus());
+  holder().SetHangs(false);
+}
+
+TEST_F(WithdrawalTest, DoesNotWaitForADeadNode) {
+  holder().Crash(/*silent=*/true);
+  EXPECT_EQ(DeleteAlice(), absl::OkStatus());
+}
+
+TEST_F(WithdrawalTest, FailsIfARunningNodeDoesNotConfirmIt) {
+  holder().SetControllerLoopHangs(true);
+  const absl::Status deleted = DeleteAlice();
+  EXPECT_TRUE(absl::IsFailedPrecondition(deleted)) << deleted;
+  EXPECT_TRUE(std::string(deleted.message()).contains("node 4")) << deleted;
+
+  holder().SetControllerLoopHangs(false);
+  EXPECT_TRUE(RunUntil([&] { return !KnowsAlice(); }));
+}
+
+TEST_F(WithdrawalTest, FailsIfAnEarlierReleaseIsBehindABrokenLink) {
+  holder().Crash(/*silent=*/false);
+  holder().SetVersion("0.8.0");
+  holder().Boot();
+  Reconnect();
+  const auto anything = [] { return true; };
+  EXPECT_EQ(Withdraw(cluster::ChangeAcls{.remove = {rule_}}, anything), absl::OkStatus());
+
+  CutOff();
+  ASSERT_TRUE(RunUntil([&] { return holder().node().gate().misses_changes(); }));
+  Pass(1);
+  const absl::Status deleted = Withdraw(cluster::DeleteUser{.name = "alice"}, anything);
+  EXPECT_TRUE(absl::IsFailedPrecondition(deleted)) << deleted;
 }
 
 TEST_F(MetadataGateTest, ALiftedLocalRetentionTrimsNothing) {
@@ -309,11 +431,12 @@ TEST_P(FrozenMetadataTest, ADeletedTopicIsNotServedEvenIfItsNameIsUsedAgain) {
   ASSERT_NO_FATAL_FAILURE(FillDisk());
   ASSERT_EQ(Read(Offset()), absl::OkStatus());
   Change(cluster::DeleteTopic{"t"});
-  EXPECT_TRUE(RunUntil([&] { return absl::IsUnavailable(Read(Offset())); }));
+  EXPECT_TRUE(RunUntil([&] { return absl::IsNotFound(Read(Offset())); }));
 
   Change(cluster::CreateTopic{.name = "t", .replication_factor = 1, .partitions = {{NodeId(1)}}});
-  Pass(3);
-  EXPECT_TRUE(absl::IsUnavailable(Read(Offset())));
+  ASSERT_TRUE(RunUntil([&] { return holder().node().DescribeTopic("t").ok(); }));
+  EXPECT_EQ(holder().node().DescribeTopic("t")->id, topic()->id);
+  EXPECT_EQ(holder().node().FindPartition("t", PartitionId(0)).value()->high_watermark(), Offset());
 }
 
 }  // namespace

@@ -13,7 +13,7 @@ class OldMetadataTest : public SimClusterTest {
 
   Machine& MachineOf(int32_t node) { return *machines_.at(node); }
   const cluster::Topic* topic(Machine& machine) {
-    return machine.node().metadata()->metadata.FindTopic("t");
+    return machine.node().own_metadata()->metadata.FindTopic("t");
   }
   // The members of the partition's group, as its leader has them.
   consensus::Configuration Members() {
