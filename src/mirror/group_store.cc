@@ -61,8 +61,18 @@ absl::StatusOr<GroupOffsets> StartOffsetsOf(
 }
 
 bool IsQueueSetting(std::string_view name) {
+  if (name == cluster::kDeadLetterAuthor.name) return true;
   return !name.starts_with("consumer.") && !name.starts_with("streams.") &&
          std::ranges::contains(cluster::kGroupSettings, name, &cluster::GroupSetting::name);
+}
+
+// A cairn source reveals the author of dead letters only to a request that names it.
+std::vector<std::string_view> QueueSettingNames() {
+  std::vector<std::string_view> names = {cluster::kDeadLetterAuthor.name};
+  for (const cluster::GroupSetting& setting : cluster::kGroupSettings) {
+    if (IsQueueSetting(setting.name)) names.push_back(setting.name);
+  }
+  return names;
 }
 
 // For the group, or for its brokers. Some Kafka versions call a broker's value the default.
@@ -147,8 +157,9 @@ class KafkaGroupStore final : public GroupStore {
     for (auto next = groups.begin(); next != groups.end();) {
       kafka::DescribeConfigsRequest request;
       for (; next != groups.end() && request.resources.size() < kGroupsPerRequest; ++next) {
-        request.resources.push_back(
-            {.kind = static_cast<int8_t>(kafka::ResourceKind::kGroup), .name = *next});
+        request.resources.push_back({.kind = static_cast<int8_t>(kafka::ResourceKind::kGroup),
+                                     .name = *next,
+                                     .names = QueueSettingNames()});
       }
       CAIRN_ASSIGN_OR_RETURN(const auto reply,
                              kafka_.CallAny<kafka::DescribeConfigsResponse>(request));

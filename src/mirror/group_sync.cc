@@ -129,6 +129,22 @@ bool IsSameSetting(const std::string& name, const std::optional<std::string>& a,
   return absl::EqualsIgnoreCase(*a, *b);
 }
 
+// The edits that make `present` a copy of `wanted`. Each one names the author of the dead letters,
+// or else the mirror's user could become it.
+QueueSettings SettingEdits(QueueSettings wanted, QueueSettings present) {
+  const std::string author(cluster::kDeadLetterAuthor.name);
+  const std::optional<std::string> authors = wanted[author];
+  wanted.erase(author);
+  std::erase_if(wanted, [&present](const auto& one) {
+    return IsSameSetting(one.first, one.second, present[one.first]);
+  });
+
+  if (!authors) return wanted;
+  const bool has_authors = cluster::IsCopyOfAuthors(present[author].value_or(""), *authors);
+  if (!wanted.empty() || !has_authors) wanted[author] = authors;
+  return wanted;
+}
+
 }  // namespace
 
 MirrorEpochs EpochsOf(const std::vector<broker::TopicInfo>& topics) {
@@ -201,9 +217,7 @@ absl::Status GroupSync::PlanSettings(const GroupSnapshot& snapshot,
   // The snapshot's settings may be older than those that another process has stored.
   CAIRN_ASSIGN_OR_RETURN(auto latest, from_.ReadSettings(queues));
   for (const std::string& group : queues) {
-    for (const auto& [name, value] : latest[group]) {
-      if (!IsSameSetting(name, value, present[group][name])) plans[group].settings[name] = value;
-    }
+    plans[group].settings = SettingEdits(latest[group], present[group]);
   }
   return absl::OkStatus();
 }
@@ -226,7 +240,8 @@ void GroupSync::CompareSettingsBack(const GroupSnapshot& snapshot,
     QueueSettings& present = (*there)[group];
     for (const auto& [name, value] : present) wanted.try_emplace(name);
     for (const auto& [name, value] : wanted) {
-      if (IsSameSetting(name, value, present[name])) continue;
+      const bool is_author = name == cluster::kDeadLetterAuthor.name;
+      if (is_author || IsSameSetting(name, value, present[name])) continue;
       warnings.push_back(base::StrCat(GroupSubject(group), ": ", name, " is ",
                                       base::Printable(value.value_or("the default")),
                                       " here, but not at the source"));
@@ -424,6 +439,8 @@ GroupReport GroupSync::Compare(const GroupSnapshot& snapshot, const Locate& loca
   GroupReport report{.status = snapshot.status};
   if (goes_back_) CompareSettingsBack(snapshot, report.warnings);
   for (auto& [group, plan] : PlanAll(snapshot, locate, report.status)) {
+    // The author accompanies every other edit.
+    if (plan.settings.size() > 1) plan.settings.erase(std::string(cluster::kDeadLetterAuthor.name));
     for (const auto& [name, value] : plan.settings) {
       report.other_settings.push_back(base::StrCat(GroupSubject(group), ": ", name, " is ",
                                                    base::Printable(value.value_or("the default")),

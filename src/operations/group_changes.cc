@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -58,7 +59,13 @@ class GroupConfiguring : public std::enable_shared_from_this<GroupConfiguring> {
     return TextOf(before_, setting) != TextOf(after_, setting);
   }
   bool MovesLetters() const { return Sets(kDeadLetterTopic) && Changes(kDeadLetterTopic); }
-  bool DirectsLetters() const { return Sets(kDeadLetterTopic) || Sets(kDeadLetterCopies); }
+  bool ChangesAuthors() const {
+    return copied_authors_ &&
+           !cluster::IsCopyOfAuthors(TextOf(before_, kDeadLetterAuthor), *copied_authors_);
+  }
+  bool DirectsLetters() const {
+    return Sets(kDeadLetterTopic) || Sets(kDeadLetterCopies) || ChangesAuthors();
+  }
 
   // A declared queue copies its failed jobs by default. That is stored as a setting, so that it is
   // authorized like one, and so that the queues of earlier releases stay as they are.
@@ -71,7 +78,12 @@ class GroupConfiguring : public std::enable_shared_from_this<GroupConfiguring> {
   }
 
   absl::Status Validate() {
-    change_.settings.erase(std::string(kDeadLetterAuthor.name));
+    if (auto authors = change_.settings.extract(std::string(kDeadLetterAuthor.name))) {
+      copied_authors_ = std::move(authors.mapped());
+    }
+    if (copied_authors_)
+      CAIRN_RETURN_IF_ERROR(groups::NameLetterAuthors(*copied_authors_).status());
+
     cluster::GroupSettingsTable table = view_->metadata.group_settings;
     CAIRN_RETURN_IF_ERROR(Change(table, change_));
     after_ = cluster::SettingsOfGroup(table, group_);
@@ -101,19 +113,33 @@ class GroupConfiguring : public std::enable_shared_from_this<GroupConfiguring> {
   // Tools repeat unchanged values, which need no permission. They are dropped, because this node
   // may not know of a later change.
   absl::Status KeepLetters(const std::string& unreadable) {
+    bool changes = ChangesAuthors();
     for (const cluster::GroupSetting& setting : {kDeadLetterTopic, kDeadLetterCopies}) {
       if (!Sets(setting)) continue;
-      if (Changes(setting)) {
-        CAIRN_RETURN_IF_ERROR(context_.guard.Check(kUseTopicInGroup, {.name = unreadable}));
-        return absl::UnavailableError("the permissions have just changed; try again");
-      }
+      changes = changes || Changes(setting);
       change_.settings.erase(std::string(setting.name));
     }
-    return absl::OkStatus();
+    if (!changes) return absl::OkStatus();
+
+    CAIRN_RETURN_IF_ERROR(context_.guard.Check(kUseTopicInGroup, {.name = unreadable}));
+    return absl::UnavailableError("the permissions have just changed; try again");
+  }
+
+  // Anybody can write a file that names another author. So the letters need the caller's
+  // permissions, too, unless it could grant itself those of any user.
+  absl::StatusOr<std::optional<std::string>> ChooseAuthors(std::vector<std::string> topics) const {
+    const std::optional<security::Caller> caller = context_.guard.Identity();
+    if (!caller) return copied_authors_;
+    if (!copied_authors_)
+      return std::optional(groups::EncodeLetterAuthor(*caller, std::move(topics)));
+    if (context_.guard.May(kChangeAcls, "")) return copied_authors_;
+
+    CAIRN_ASSIGN_OR_RETURN(std::string authors,
+                           groups::AddLetterAuthor(*copied_authors_, *caller, std::move(topics)));
+    return std::optional(std::move(authors));
   }
 
   absl::Status AuthorizeLetters(const groups::QueueReport& queue) {
-    const std::string author(kDeadLetterAuthor.name);
     const std::vector<std::string> declared = cluster::DeclaredTopics(after_);
     std::set<std::string> topics(declared.begin(), declared.end());
     for (const groups::QueuePartition& one : queue.partitions) topics.insert(one.topic);
@@ -124,14 +150,17 @@ class GroupConfiguring : public std::enable_shared_from_this<GroupConfiguring> {
     const std::string letters(TextOf(after_, kDeadLetterTopic));
     if (!letters.empty() && !context_.guard.May(kProduce, letters)) {
       const bool begins = Changes(kDeadLetterCopies) && TextOf(after_, kDeadLetterCopies) == "true";
-      return begins ? context_.guard.Check(kProduce, {.name = letters}) : absl::OkStatus();
+      if (!begins && !ChangesAuthors()) return absl::OkStatus();
+      return context_.guard.Check(kProduce, {.name = letters});
     }
     if (!Has(view_->metadata, cluster::feature::kManagedQueues)) return absl::OkStatus();
-    change_.settings[author].reset();
-    if (const auto caller = context_.guard.Identity()) {
-      change_.settings[author] =
-          groups::EncodeLetterAuthor(*caller, {topics.begin(), topics.end()});
+
+    CAIRN_ASSIGN_OR_RETURN(std::optional<std::string> authors,
+                           ChooseAuthors({topics.begin(), topics.end()}));
+    if (authors && authors->contains(',')) {
+      CAIRN_RETURN_IF_ERROR(Require(view_->metadata, cluster::feature::kSeveralAuthors));
     }
+    change_.settings[std::string(kDeadLetterAuthor.name)] = std::move(authors);
     return absl::OkStatus();
   }
 
@@ -182,6 +211,7 @@ class GroupConfiguring : public std::enable_shared_from_this<GroupConfiguring> {
   const cluster::GroupSettings before_ =
       cluster::SettingsOfGroup(view_->metadata.group_settings, group_);
   cluster::GroupSettings after_;
+  std::optional<std::string> copied_authors_;  // from an export, a backup or a mirror's source
 };
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "broker/schema_topic.h"
 #include "broker/stored_kafka_configs.h"
 #include "cluster/plan/settings/share_settings.h"
+#include "groups/share/letter_author.h"
 #include "security/users/user.h"
 
 namespace cairn::state {
@@ -270,7 +271,19 @@ class Planner {
     }
 
     std::vector<std::string> details;
-    const cluster::ConfigureGroup edit{.group = group, .settings = Edits(old, settings, details)};
+    cluster::ConfigureGroup edit{.group = group,
+                                 .settings = Edits(cluster::VisibleSettings(old),
+                                                   cluster::VisibleSettings(settings), details)};
+    if (IsSet(settings, cluster::kDeadLetterAuthor)) {
+      // It is always sent, or else the caller could become the author.
+      const std::string authors = TextOf(settings, cluster::kDeadLetterAuthor);
+      edit.settings[std::string(cluster::kDeadLetterAuthor.name)] = authors;
+      const absl::StatusOr<std::string> names = groups::NameLetterAuthors(authors);
+      if (!Accepts(subject, names.status())) return;
+      if (!cluster::IsCopyOfAuthors(TextOf(old, cluster::kDeadLetterAuthor), authors)) {
+        details.push_back("dead letters with the permissions of " + *names);
+      }
+    }
     if (details.empty() || !Accepts(subject, CheckGroupSettings(group, Resulting(old, settings)))) {
       return;
     }

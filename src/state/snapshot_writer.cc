@@ -7,7 +7,6 @@
 #include "base/json_bytes.h"
 #include "base/strings.h"
 #include "broker/internal_topic.h"
-#include "cluster/plan/settings/share_settings.h"
 #include "groups/group_errors.h"
 
 namespace cairn::state {
@@ -100,8 +99,7 @@ void SnapshotWriter::ReadMetadata() {
   state.quotas.emplace();
   for (const auto& [entity, limits] : view->metadata.quotas) (*state.quotas)[entity] = limits;
   state.groups.emplace();
-  for (const auto& [id, settings] : view->metadata.group_settings)
-    (*state.groups)[id] = cluster::VisibleSettings(settings);
+  for (const auto& [id, settings] : view->metadata.group_settings) (*state.groups)[id] = settings;
   state.offsets.emplace();
 }
 

@@ -248,7 +248,7 @@ class OperatorTest(QueueTest):
         teams.shop.run("consume", queue.name, "--queue", "shop-later", "--exec", "exit 65")
         teams.shop.run_until_ok("queue", "describe", "shop-later", saying="may not read")
         self.assertEqual(teams.bulk.run("consume", "bulk-letters"), "")
-        self.assertNotIn("author", teams.admin.run("export", "--only", "groups"))
+        self.assertNotIn("author", teams.admin.run("queue", "describe", "shop-later", "--output", "json"))
         teams.manage("acl", "allow", "bulk", "read", "--topics", queue.name)
         teams.bulk.run_until_ok("consume", "bulk-letters", saying="secret")
         teams.bulk.fails("queue", "redrive", "shop-later", saying="shop-jobs")
@@ -268,6 +268,63 @@ class OperatorTest(QueueTest):
             self.assertNotIn(operation, teams.admin.run("consume", "bulk-letters"))
             teams.manage("acl", "remove", *rule)
             teams.admin.run_until_ok("consume", "bulk-letters", saying=operation)
+
+    def assert_letters_wait_for(self, teams, queue, user):
+        """A failed job of the queue gets its letter only when `user` may write it."""
+        rule = ("deny", user, "write", "--topics", "bulk-letters")
+        teams.manage("acl", *rule)
+        teams.admin.run("produce", queue, stdin=f"for-{user}")
+        teams.admin.run_until_ok("consume", queue, "--queue", queue, "--exec", "exit 65", "-n", "1")
+        teams.admin.run_until_ok("queue", "describe", queue, saying=f"{user}, may not write")
+        self.assertNotIn(f"for-{user}", teams.admin.run("consume", "bulk-letters"))
+        teams.manage("acl", "remove", *rule)
+        teams.admin.run_until_ok("consume", "bulk-letters", saying=f"for-{user}")
+
+    def test_copies_of_a_queue_write_dead_letters_as_its_author(self):
+        source, applied, restored, standby = (Teams(self.lab, f"author-{name}") for name in "abcd")
+        source.bulk.run("topic", "create", "bulk-jobs")
+        source.bulk.run("queue", "create", "bulk-jobs", "--topics", "bulk-jobs", "--dead-letters", "bulk-letters")
+        source.bulk.run("produce", "bulk-jobs", stdin="first")
+        source.bulk.run("consume", "bulk-jobs", "--queue", "bulk-jobs", "-n", "1")
+        topics = ("bulk-jobs", "bulk-letters")
+
+        document = source.admin.run("export", "--only", "topics,groups")
+        self.assertIn("with the permissions of bulk", applied.admin.run("apply", "-", stdin=document))
+        self.assertEqual(applied.admin.run("apply", "-", stdin=document), "no changes\n")
+        # Another change of the letters keeps the author of the file.
+        applied.admin.run("apply", "-", stdin=re.sub(r"(copy.record.enable: )\S+", r"\1false", document))
+        applied.admin.run("apply", "-", stdin=document)
+
+        backup = tempfile.mkdtemp(dir=self.lab.directory)
+        source.admin.run("backup", backup, *topics)
+        restored.admin.run("restore", "--from", backup, "--copy")
+
+        login = ("--from-user", "admin", "--from-password-file", source.password_file("admin"))
+        standby.admin.run("mirror", "run", "--once", "--from", source.admin.address, *login, *topics)
+        standby.admin.run("mirror", "promote", "--from", source.admin.address, *login, *topics, "--quiet-ms", "100")
+        for copy in (applied, restored, standby):
+            self.assert_letters_wait_for(copy, "bulk-jobs", "bulk")
+
+    def test_an_author_from_a_file_gives_its_user_no_permission(self):
+        teams = Teams(self.lab, "forged")
+        teams.bulk.run("topic", "create", "bulk-letters", "--config", "errors.deadletterqueue.group.enable=true")
+        teams.manage("acl", "allow", "bulk", "all", "--groups", "shop-*")
+        teams.admin.run("queue", "set", "shop-model", "--dead-letters", "bulk-letters")
+        exported = teams.bulk.run("export", "--only", "groups", "--allow-partial")
+        document = exported.replace("shop-model", "shop-later")
+        self.assertIn("with the permissions of admin", teams.bulk.run("apply", "-", stdin=document))
+        self.assertEqual(teams.bulk.run("apply", "-", stdin=document), "no changes\n")
+        teams.bulk.fails("apply", "-", stdin=re.sub(r"(author: )\S+", r"\1admin", document), saying="omit it")
+
+        # An administrator's copy of that queue keeps both authors.
+        copied = teams.admin.run("export", "--only", "groups").replace("shop-later", "shop-copy")
+        self.assertIn("with the permissions of admin, bulk", teams.admin.run("apply", "-", stdin=copied))
+        teams.shop.run("topic", "create", "shop-jobs")
+        teams.shop.run("produce", "shop-jobs", stdin="secret")
+        for queue in ("shop-later", "shop-copy"):
+            teams.shop.run("consume", "shop-jobs", "--queue", queue, "--exec", "exit 65")
+            teams.shop.run_until_ok("queue", "describe", queue, saying="bulk, may not read")
+        self.assertEqual(teams.bulk.run("consume", "bulk-letters"), "")
 
     def test_many_delayed_jobs_block_no_due_one_and_short_retention_is_reported(self):
         queue = self.declare("scheduled")

@@ -437,7 +437,7 @@ absl::Status ShareGroup::CheckLetters(const DeadLetters& letters) const {
   }
   const auto& options = dependencies_.coordinators.options();
   if (!options.may_read) return absl::OkStatus();
-  return CheckLetterAuthor(settings_, letters.source.topic, options.may_read, options.may_write);
+  return CheckLetterAuthors(settings_, letters.source.topic, options.may_read, options.may_write);
 }
 
 void ShareGroup::SetDeadLetterError(std::string error) {

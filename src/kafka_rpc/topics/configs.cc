@@ -124,6 +124,17 @@ class ConfigsAnswer {
            .type = static_cast<int8_t>(type)},
           setting.documentation, cluster::TextOf({}, setting), entry);
     }
+
+    // Only the mirror asks for it. Kafka tools would show it, and write it back.
+    const cluster::GroupSetting& author = cluster::kDeadLetterAuthor;
+    const bool is_named = resource.names && std::ranges::contains(*resource.names, author.name);
+    if (is_named && IsSet(settings, author)) {
+      Add({.name = author.name,
+           .value = Keep(cluster::TextOf(settings, author)),
+           .source = static_cast<int8_t>(ConfigSource::kGroup),
+           .type = static_cast<int8_t>(ConfigType::kText)},
+          author.documentation, std::nullopt, entry);
+    }
     return std::nullopt;
   }
 

@@ -142,8 +142,7 @@ void GroupsService::ListGroupSettings(UnaryCall* call,
     }
     auto& row = *response->add_groups();
     row.set_group(group);
-    const cluster::GroupSettings visible = cluster::VisibleSettings(settings);
-    row.mutable_settings()->insert(visible.begin(), visible.end());
+    row.mutable_settings()->insert(settings.begin(), settings.end());
   }
   call->End(absl::OkStatus());
 }

@@ -200,6 +200,10 @@ GroupSettings VisibleSettings(GroupSettings settings) {
   return settings;
 }
 
+bool IsCopyOfAuthors(std::string_view stored, std::string_view original) {
+  return stored == original || stored.starts_with(base::StrCat(original, ","));
+}
+
 Discards DiscardsOf(const GroupSettings& settings) {
   if (!TextOf(settings, kDeadLetterTopic).empty()) return Discards::kNone;
   if (TextOf(settings, kQueueDiscards) == "true") return Discards::kAll;

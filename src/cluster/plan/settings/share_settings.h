@@ -72,8 +72,8 @@ inline constexpr GroupSetting kQueuePaused =
 inline constexpr GroupSetting kQueueDiscards =
     QueueText("cairn.queue.discard.failed", GroupSetting::Type::kBool, "false",
               "A queue without a dead-letter topic discards its failed jobs.");
-// Nodes write it (groups/share/letter_author.h). It is not in kGroupSettings, so clients do not see
-// it.
+// Nodes write it, and copies of the queue carry it (groups/share/letter_author.h). It is not in
+// kGroupSettings, so descriptions leave it out.
 inline constexpr GroupSetting kDeadLetterAuthor =
     QueueText("cairn.dead.letter.author", GroupSetting::Type::kOpaque, "", "");
 
@@ -84,8 +84,10 @@ inline constexpr int32_t kNativeRetryDelayMs = 1'000;
 std::vector<std::string> DeclaredTopics(const GroupSettings& settings);
 // Adds the defaults of a declared queue, which are the same in all protocols.
 GroupSettings WithQueueDefaults(GroupSettings settings);
-// Without those that only nodes use.
+// Without kDeadLetterAuthor.
 GroupSettings VisibleSettings(GroupSettings settings);
+// Whether the value `stored` of kDeadLetterAuthor is a copy of `original`. A copy may add a user.
+bool IsCopyOfAuthors(std::string_view stored, std::string_view original);
 // The failed jobs that a queue drops instead of keeping them.
 enum class Discards : uint8_t { kNone, kOfKafkaWorkers, kAll };
 Discards DiscardsOf(const GroupSettings& settings);
