@@ -28,12 +28,10 @@ std::set<std::string, std::less<>> TextsOf(std::string_view policy) {
 }  // namespace
 
 absl::Status Access::Load(std::string_view model, const std::string& model_file,
-                          std::string_view policy, const std::string& policy_file,
-                          std::string* misspelt) {
+                          std::string_view policy, const std::string& policy_file) {
   CAIRN_ASSIGN_OR_RETURN(auto parsed, casbin::Model::Parse(model, model_file));
-  CAIRN_ASSIGN_OR_RETURN(
-      auto enforcer, casbin::Enforcer::Create(std::move(parsed), policy,
-                                              {.policy_file = policy_file, .misspelt = misspelt}));
+  CAIRN_ASSIGN_OR_RETURN(auto enforcer, casbin::Enforcer::Create(std::move(parsed), policy,
+                                                                 {.policy_file = policy_file}));
   // A model of other requests would deny everything, one call at a time.
   const size_t values = enforcer->model().names().requests.front().names.size();
   if (values != kRequestValues) {

@@ -70,9 +70,9 @@ class Access {
 
   // Takes a model and a policy together, or neither: after an error the last good pair stays.
   // Errors: INVALID_ARGUMENT: those of the files, naming file and line, and a model whose requests
-  // are not of subject, object and action. `misspelt` is as in casbin::Policy::Load.
+  // are not of subject, object and action.
   absl::Status Load(std::string_view model, const std::string& model_file, std::string_view policy,
-                    const std::string& policy_file, std::string* misspelt = nullptr);
+                    const std::string& policy_file);
 
   // Decides by ACL rules instead of a policy. Call it before any other function. With `anonymous`,
   // a caller without a subject is kAnonymous. Until SetAcls, only super users are served.

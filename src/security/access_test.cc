@@ -177,19 +177,13 @@ TEST_F(AccessTest, ABrokenPolicyLeavesTheLastGoodOne) {
   EXPECT_FALSE(May("alice", Action::kConsume, kDefault));
 }
 
-// An earlier release accepted such a policy, and ignored the rule.
-TEST_F(AccessTest, AMisspeltEffectIsRefusedUnlessThePolicyWasInUse) {
+TEST_F(AccessTest, AMisspeltEffectIsRefused) {
   constexpr char kWithEffects[] =
       "[request_definition]\nr = sub, obj, act\n[policy_definition]\np = sub, obj, act, eft\n"
       "[policy_effect]\ne = some(where (p.eft == allow))\n[matchers]\nm = r.sub == p.sub\n";
   constexpr char kMisspelt[] = "p, alice, x, any, allow\np, bob, x, any, Allow\n";
   Access access;
   EXPECT_TRUE(absl::IsInvalidArgument(access.Load(kWithEffects, "m", kMisspelt, "p.csv")));
-  std::string misspelt;
-  ASSERT_TRUE(access.Load(kWithEffects, "m", kMisspelt, "p.csv", &misspelt).ok());
-  EXPECT_TRUE(misspelt.starts_with("p.csv:2: ")) << misspelt;
-  EXPECT_TRUE(access.May({.subject = "alice"}, OnTopic(Action::kConsume), Object{"x"}));
-  EXPECT_FALSE(access.May({.subject = "bob"}, OnTopic(Action::kConsume), Object{"x"}));
 }
 
 TEST_F(AccessTest, AModelOfOtherRequestsIsRefused) {

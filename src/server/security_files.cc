@@ -102,9 +102,8 @@ absl::Status SecurityFiles::Check(env::FileSystem& fs, const Options& options, c
     if (kept) return absl::OkStatus();  // it replaces the files
   }
   if (options.model_file.empty()) return absl::OkStatus();
-  std::string misspelt;  // tolerated, as by Open
   return security::Access(security::Access::Auditor())
-      .Load(texts.model, options.model_file, texts.policy, options.policy_file, &misspelt);
+      .Load(texts.model, options.model_file, texts.policy, options.policy_file);
 }
 
 absl::StatusOr<std::shared_ptr<SecurityFiles>> SecurityFiles::Open(Dependencies dependencies,
@@ -128,15 +127,15 @@ absl::StatusOr<std::shared_ptr<SecurityFiles>> SecurityFiles::Open(Dependencies 
     CAIRN_ASSIGN_OR_RETURN(kept, ReadPolicyCopy(*dependencies.fs, given.cluster_policy_file));
   }
   if (kept) {
-    CAIRN_RETURN_IF_ERROR(files->LoadClusterPolicy(*kept));
+    if (const absl::Status loaded = files->LoadClusterPolicy(*kept); !loaded.ok()) {
+      return absl::InvalidArgumentError(
+          base::StrCat(loaded.message(), "; correct it with `cairn acl set`, and remove ",
+                       given.cluster_policy_file));
+    }
     files->offered_version_ = kept->version;
   } else if (!given.model_file.empty()) {
-    // An earlier release may have accepted a misspelt policy, so it holds as before. A changed
-    // policy must be correct.
-    std::string misspelt;
     CAIRN_RETURN_IF_ERROR(files->access_.Load(files->taken_.model, given.model_file,
-                                              files->taken_.policy, given.policy_file, &misspelt));
-    files->WarnOfMisspelt(misspelt);
+                                              files->taken_.policy, given.policy_file));
   }
   if (!given.cluster_policy_file.empty()) {
     files->LoadLocalPolicy(files->taken_);
@@ -360,20 +359,10 @@ void SecurityFiles::TakeTls(const Texts& texts) {
   WarnOfExpiry();
 }
 
-void SecurityFiles::WarnOfMisspelt(const std::string& misspelt) {
-  if (misspelt.empty()) return;
-  dependencies_.logger->Log(monitoring::LogModule::kSecurity, monitoring::LogLevel::kWarn,
-                            "a rule of the policy does nothing", {{"error", misspelt}});
-}
-
 absl::Status SecurityFiles::LoadClusterPolicy(const cluster::AccessPolicy& policy) {
   const std::string version = base::StrCat(" of version ", policy.version);
-  // The policy was checked when it was set, or an earlier release accepted it.
-  std::string misspelt;
   CAIRN_RETURN_IF_ERROR(access_.Load(policy.model, base::StrCat("the cluster's model", version),
-                                     policy.policy, base::StrCat("the cluster's policy", version),
-                                     &misspelt));
-  WarnOfMisspelt(misspelt);
+                                     policy.policy, base::StrCat("the cluster's policy", version)));
   cluster_version_ = policy.version;
   return absl::OkStatus();
 }
@@ -416,9 +405,8 @@ void SecurityFiles::SaveClusterPolicy() {
 }
 
 void SecurityFiles::LoadLocalPolicy(const Texts& texts) {
-  std::string misspelt;  // tolerated, as at the start
-  const absl::Status loaded = local_access_.Load(texts.model, options_.model_file, texts.policy,
-                                                 options_.policy_file, &misspelt);
+  const absl::Status loaded =
+      local_access_.Load(texts.model, options_.model_file, texts.policy, options_.policy_file);
   if (!loaded.ok()) Failed("the local policy cannot be loaded", loaded);
 }
 

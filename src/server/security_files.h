@@ -147,7 +147,6 @@ class SecurityFiles : public std::enable_shared_from_this<SecurityFiles> {
   void TakePolicy(const Texts& texts);
   void LoadLocalPolicy(const Texts& texts);
   void TakeIssuers(const Texts& texts);
-  void WarnOfMisspelt(const std::string& misspelt);
   absl::Status LoadClusterPolicy(const cluster::AccessPolicy& policy);
   void Failed(std::string_view what, const absl::Status& why);
   // Writes the copy of the cluster's policy, if that is due.

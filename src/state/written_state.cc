@@ -132,24 +132,27 @@ void EscapeQuotaPatterns(ClusterState& state) {
   }
 }
 
-std::vector<std::string> FindLiteralPatterns(const ClusterState& state) {
-  std::vector<std::string> warnings;
-  if (state.acls) {
-    for (const security::AclRule& rule : *state.acls) {
-      if (!rule.HasLiteralStar()) continue;
-      warnings.push_back(AclSubject(rule) +
-                         ": this * is not a wildcard; for a prefix, write `prefix:` without the *");
+absl::Status CheckLiteralPatterns(const ClusterState& current, const Document& document) {
+  const auto refusal = [&document](const std::string& subject, std::string_view remedy) {
+    return absl::InvalidArgumentError(base::StrCat("line ", document.lines.at(subject), ": ",
+                                                   subject, ": this * is not a wildcard; ",
+                                                   remedy));
+  };
+
+  if (current.acls && document.state.acls) {
+    for (const security::AclRule& rule : *document.state.acls) {
+      if (!rule.HasLiteralStar() || current.acls->contains(rule)) continue;
+      return refusal(AclSubject(rule), "for a prefix, write `prefix:` without the *");
     }
   }
-  if (state.quotas) {
-    for (const auto& [entity, limits] : *state.quotas) {
-      if (!HasLiteralStar(entity)) continue;
-      warnings.push_back(QuotaSubject(entity) +
-                         ": this * is not a wildcard; omit it from a prefix, and write \"\" for "
-                         "each user or client id");
+  if (current.quotas && document.state.quotas) {
+    for (const auto& [entity, limits] : *document.state.quotas) {
+      if (!HasLiteralStar(entity) || current.quotas->contains(entity)) continue;
+      return refusal(QuotaSubject(entity),
+                     "omit it from a prefix, and write \"\" for each user or client id");
     }
   }
-  return warnings;
+  return absl::OkStatus();
 }
 
 absl::Status CheckBareNumbers(const ClusterState& current, const Document& document) {

@@ -16,8 +16,9 @@ absl::Status ResolveQuotaPatterns(const ClusterState& current, Document& documen
 // For an export: doubles a literal * at the end of a prefix, so that it stays literal.
 void EscapeQuotaPatterns(ClusterState& state);
 
-// One warning for each ACL rule and quota with a * that matches only itself.
-std::vector<std::string> FindLiteralPatterns(const ClusterState& state);
+// An ACL rule or a quota with a * that matches only itself would deny or limit less than its author
+// expects. Errors: INVALID_ARGUMENT, beginning with the line number, unless `current` has it.
+absl::Status CheckLiteralPatterns(const ClusterState& current, const Document& document);
 
 // An export of an earlier release has its small retention limits without units, and must still
 // apply. Errors: INVALID_ARGUMENT, beginning with the line number, if such a number would change an

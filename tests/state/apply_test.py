@@ -212,14 +212,32 @@ class ApplyTest(SitesTest):
             saying="line 1.*twice",
         )
 
-    def test_literal_stars_are_reported_kept_and_removable(self):
+    def test_a_new_password_for_admin_fails_while_a_file_overrides_it(self):
         east = self.secure("east")
-        rules = "".join(
-            f"- {{principal: 'User:a', allow: read, resource: group, {name}}}\n"
-            for name in ("name: 'a-*'", "prefix: 'b-*'", "prefix: a-")
-        )
-        done = east.attempt("apply", "-", stdin=f"quotas: [{{topic_prefix: 'a-**', partitions: 2}}]\nacls:\n{rules}")
-        self.assertEqual(done.stderr.count("is not a wildcard"), 3, done.stderr)
+        exports = []
+        for password in ("first", "second"):
+            source = Cairn(self.lab, password)
+            source.run("user", "set", "admin", "--new-password-file", self.lab.write("new", password))
+            exports.append(source.run("export", "--only", "users", "--password-verifiers"))
+        operator = self.add_user(east, "operator", "all", "--cluster")
+        self.assertIn("applied 1 change", apply(operator, exports[0]))
+        done = operator.attempt("apply", "-", stdin=exports[1])
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("the old password of admin still works", done.stdout)
+
+    def test_literal_stars_are_rejected_unless_the_cluster_has_them(self):
+        east = Cairn(self.lab, "east")
+        names = ("name: 'a-*'", "prefix: 'b-*'", "prefix: a-")
+        rules = [f"acls: [{{principal: 'User:a', allow: read, resource: group, {name}}}]" for name in names]
+        for document in (*rules[:2], "quotas: [{topic_prefix: 'a-**', partitions: 2}]"):
+            east.fails("apply", "-", stdin=document, saying="line 1: .* is not a wildcard")
+        apply(east, rules[2])
+
+        # Other clients store them.
+        rule = {"resource": "group", "principal": "User:a", "host": "*", "operation": "read"}
+        literal = [{**rule, "name": "a-*"}, {**rule, "name": "b-*", "prefixed": True}]
+        east.call_until_ok("cairn.v1.Admin/ChangeAcls", {"add": literal})
+        east.call_until_ok("cairn.v1.Admin/SetQuota", {"entity": {"topics": "a-*"}, "limits": {"partitions": 2}})
         self.assertIn('group "a-*" (literal)', east.run("acl", "list"))
         self.assertIn("(literal)", east.run("quota", "list"))
         self.assertIn("a-**", exported := east.run("export"))

@@ -111,13 +111,12 @@ class Translation {
     if (principals_[subject].size() > 1)
       return base::StrCat("a policy cannot tell the principals named ", subject, " apart");
     if (subject != user->name()) {
-      warnings_.insert(base::StrCat("the rows for ", user->text(),
-                                    " apply to every certificate and user named ", subject));
+      return base::StrCat(
+          "its row would match every certificate and user named ", subject,
+          "; --apply keeps the full name, or change the principal to User:", subject);
     }
     return TakeRights(subject, resource, *operation);
   }
-
-  std::vector<std::string> Warnings() const { return {warnings_.begin(), warnings_.end()}; }
 
   std::vector<std::string> Rows() const {
     std::vector<std::string> rows;
@@ -175,7 +174,6 @@ class Translation {
 
   std::map<std::pair<std::string, std::string>, std::vector<std::string_view>> actions_;
   std::map<std::string, std::set<std::string>> principals_;  // by their subject in a policy
-  std::set<std::string> warnings_;
 };
 
 }  // namespace
@@ -199,7 +197,6 @@ TranslatedAcls TranslateKafkaAcls(std::string_view list) {
                  : base::StrCat(line, ": ", why));
   }
   translated.rows = translation.Rows();
-  translated.warnings = translation.Warnings();
   return translated;
 }
 

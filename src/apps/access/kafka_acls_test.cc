@@ -15,7 +15,7 @@ TEST(KafkaAclsTest, RulesBecomeRowsOfAPolicy) {
       "Current ACLs for resource `ResourcePattern(resourceType=TOPIC, name=orders, "
       "patternType=LITERAL)`: \r\n"
       " \t(principal=User:alice, host=*, operation=WRITE, permissionType=ALLOW)\r\n"
-      " \t(principal=User:CN=bob,OU=shop,O=Example, host=*, operation=READ, permissionType=ALLOW) "
+      " \t(principal=User:bob, host=*, operation=READ, permissionType=ALLOW) "
       "\r\n"
       "\r\n"
       "Current ACLs for resource `ResourcePattern(resourceType=TOPIC, name=audit-, "
@@ -24,12 +24,11 @@ TEST(KafkaAclsTest, RulesBecomeRowsOfAPolicy) {
       " \t(principal=User:alice, host=*, operation=CREATE, permissionType=ALLOW)\n"
       "Current ACLs for resource `ResourcePattern(resourceType=GROUP, name=billing, "
       "patternType=LITERAL)`: \n"
-      " \t(principal=User:CN=bob,OU=shop,O=Example, host=*, operation=READ, permissionType=ALLOW)\n"
+      " \t(principal=User:bob, host=*, operation=READ, permissionType=ALLOW)\n"
       "Current ACLs for resource `ResourcePattern(resourceType=CLUSTER, name=kafka-cluster, "
       "patternType=LITERAL)`: \n"
       " \t(principal=User:alice, host=*, operation=IDEMPOTENT_WRITE, permissionType=ALLOW)\n");
   EXPECT_THAT(translated.problems, IsEmpty());
-  EXPECT_THAT(translated.warnings, ElementsAre(HasSubstr("every certificate and user named bob")));
   EXPECT_THAT(translated.rows, ElementsAre("p, alice, audit-*, consume|describe|create",
                                            "p, alice, orders, produce|describe",
                                            "p, bob, group:billing, consume|describe",
@@ -47,16 +46,19 @@ TEST(KafkaAclsTest, WhatTheModelCannotSayIsNamedAndLeftOut) {
       "(principal=User:eve, host=*, operation=READ, permissionType=DENY)\n"
       "(principal=User:eve, host=10.0.0.1, operation=READ, permissionType=ALLOW)\n"
       "(principal=User:*, host=*, operation=READ, permissionType=ALLOW)\n"
+      "(principal=User:CN=bob,OU=shop, host=*, operation=READ, permissionType=ALLOW)\n"
       "Error: connection refused\n"
       "Current ACLs for resource `ResourcePattern(resourceType=DELEGATION_TOKEN, name=t, "
       "patternType=LITERAL)`: \n"
       "(principal=User:eve, host=*, operation=WRITE, permissionType=ALLOW)\n");
   EXPECT_THAT(translated.rows, IsEmpty());
-  EXPECT_THAT(translated.problems,
-              ElementsAre(HasSubstr("not preceded by a resource"), HasSubstr("use a topic"),
-                          HasSubstr("deny rules"), HasSubstr("host restrictions"),
-                          HasSubstr("wildcard principal"), HasSubstr("not the output"),
-                          HasSubstr("DELEGATION_TOKEN is not supported")));
+  EXPECT_THAT(
+      translated.problems,
+      ElementsAre(HasSubstr("not preceded by a resource"), HasSubstr("use a topic"),
+                  HasSubstr("deny rules"), HasSubstr("host restrictions"),
+                  HasSubstr("wildcard principal"),
+                  HasSubstr("every certificate and user named bob"), HasSubstr("not the output"),
+                  HasSubstr("DELEGATION_TOKEN is not supported")));
 }
 
 TEST(KafkaAclsTest, NoRowGrantsWhatKafkaDenies) {

@@ -53,13 +53,15 @@ absl::StatusOr<PolicyAnswer> AskPolicy(const PolicyTexts& texts, const std::stri
   security::Access access(
       {.wants = [](bool) { return true; },
        .record = [&](const security::AccessDecision& decision) { answer.why = decision.rule; }});
-  std::string misspelt;
-  CAIRN_RETURN_IF_ERROR(access.Load(texts.model, texts.model_name, texts.policy, texts.policy_name,
-                                    texts.followed ? &misspelt : nullptr));
-  CAIRN_RETURN_IF_ERROR(AskAccess(access, {.subject = subject, .address = {}}, question, answer));
-  if (!misspelt.empty()) {
-    answer.warning = base::StrCat("a rule of the policy does nothing: ", misspelt);
+  const absl::Status loaded =
+      access.Load(texts.model, texts.model_name, texts.policy, texts.policy_name);
+  if (!loaded.ok() && texts.followed) {
+    return absl::FailedPreconditionError(
+        base::StrCat("the cluster's policy is invalid: ", loaded.message(),
+                     "; correct it with `cairn acl set`"));
   }
+  CAIRN_RETURN_IF_ERROR(loaded);
+  CAIRN_RETURN_IF_ERROR(AskAccess(access, {.subject = subject, .address = {}}, question, answer));
   return answer;
 }
 

@@ -13,8 +13,7 @@ struct PolicyTexts {
   std::string model_name;  // as errors call it
   std::string policy;
   std::string policy_name;
-  // A cluster follows it already: a misspelt effect in it does nothing, as on the servers. In a new
-  // one it is an error.
+  // It is a cluster's stored policy, which an earlier release may have accepted with errors.
   bool followed = false;
 };
 
@@ -35,7 +34,7 @@ struct AccessQuestion {
 absl::Status AskAccess(const security::Access& access, const security::Caller& caller,
                        const AccessQuestion& question, PolicyAnswer& answer);
 
-// Errors: also INVALID_ARGUMENT naming file and line.
+// Errors: also INVALID_ARGUMENT naming file and line; FAILED_PRECONDITION for a stored policy.
 absl::StatusOr<PolicyAnswer> AskPolicy(const PolicyTexts& texts, const std::string& subject,
                                        const AccessQuestion& question);
 

@@ -26,17 +26,16 @@ PolicyTexts Texts(const std::string& policy, bool followed) {
           .followed = followed};
 }
 
-TEST(PolicyCheckTest, AMisspeltEffectIsRefusedInANewPolicyAndWarnedOfInOneThatIsFollowed) {
+TEST(PolicyCheckTest, AMisspeltEffectIsRefusedInANewPolicyAndInAStoredOne) {
   const std::string policy = "p, alice, orders, any, allow\np, alice, orders, any, Denied\n";
   const auto ask = [&](bool followed) {
     return AskPolicy(Texts(policy, followed), "alice", {"orders", "consume"});
   };
   EXPECT_EQ(ask(false).status().code(), absl::StatusCode::kInvalidArgument);
-  const auto answer = ask(true);
-  ASSERT_TRUE(answer.ok()) << answer.status();
-  EXPECT_TRUE(answer->allowed);
-  EXPECT_THAT(answer->warning, HasSubstr("policy:2: "));
-  EXPECT_THAT(answer->warning, HasSubstr("Denied"));
+  const absl::Status stored = ask(true).status();
+  EXPECT_EQ(stored.code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_THAT(std::string(stored.message()), HasSubstr("policy:2: "));
+  EXPECT_THAT(std::string(stored.message()), HasSubstr("cairn acl set"));
 }
 
 TEST(PolicyCheckTest, SaysWhichRuleDecides) {

@@ -244,6 +244,8 @@ absl::StatusOr<state::Plan> PlanForApply(const std::shared_ptr<Client>& client,
     return InvalidStateFile(flags, status.message());
   if (const absl::Status status = CheckBareNumbers(current.state, document); !status.ok())
     return InvalidStateFile(flags, status.message());
+  if (const absl::Status status = CheckLiteralPatterns(current.state, document); !status.ok())
+    return InvalidStateFile(flags, status.message());
   if (!flags.moves_keys) {
     CAIRN_RETURN_IF_ERROR(CheckAddedPartitions(client, current.state, document.state));
   }
@@ -253,14 +255,13 @@ absl::StatusOr<state::Plan> PlanForApply(const std::shared_ptr<Client>& client,
                          ReadTargetTopics(client, document.state, options.log_ends));
   const state::OffsetChoice choice{.resets = flags.resets_offsets, .trusts = flags.trusts_offsets};
   CAIRN_ASSIGN_OR_RETURN(const auto fitted, FitOffsets(current.state, targets, choice, document));
-  const auto literal = FindLiteralPatterns(document.state);
   state::Plan plan = MakePlan(current.state, document.state, options);
   if (!plan.rejected.empty()) {
     const state::Rejection& first = plan.rejected.front();
     return InvalidStateFile(flags, base::StrCat("line ", document.lines[first.subject], ": ",
                                                 first.subject, ": ", first.why));
   }
-  for (const auto* lines : {&fitted, &literal, &current.warnings})
+  for (const auto* lines : {&fitted, &current.warnings})
     plan.warnings.insert(plan.warnings.begin(), lines->begin(), lines->end());
   return plan;
 }

@@ -16,7 +16,8 @@
 namespace cairn::apps {
 namespace {
 
-// A plan defines the stored users. Their change is complete even if a password file overrides it.
+// A new cluster gets its administrator from a password file. Storing the user for the first time
+// withdraws no password, so it is complete although the file overrides it.
 absl::Status WarnIfOverridden(const state::UserEdit& edit, absl::Status changed) {
   const bool is_overridden = edit.name == security::kAdminUser &&
                              absl::IsFailedPrecondition(changed) && ErrorReason(changed).empty();
@@ -51,15 +52,15 @@ class PlanRunner {
   }
 
   absl::Status Apply(state::Action action, const state::UserEdit& edit) {
-    if (action == state::Action::kDelete)
-      return WarnIfOverridden(edit, admin_.DeleteUser(edit.name));
+    if (action == state::Action::kDelete) return admin_.DeleteUser(edit.name);
     std::vector<PasswordRecord> records;
     records.reserve(edit.verifiers.size());
     for (const auto& [hash, one] : edit.verifiers) {
       records.push_back({std::string(security::MechanismOf(hash)), one.iterations, one.salt,
                          one.stored_key, one.server_key});
     }
-    return WarnIfOverridden(edit, admin_.SetUser(edit.name, records));
+    absl::Status stored = admin_.SetUser(edit.name, records);
+    return action == state::Action::kCreate ? WarnIfOverridden(edit, std::move(stored)) : stored;
   }
 
   absl::Status Apply(state::Action /*action*/, const security::AclRule& /*rule*/) {

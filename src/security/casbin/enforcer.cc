@@ -12,9 +12,7 @@ namespace cairn::security::casbin {
 absl::StatusOr<std::shared_ptr<const Enforcer>> Enforcer::Create(std::shared_ptr<const Model> model,
                                                                  std::string_view policy,
                                                                  EnforcerOptions options) {
-  CAIRN_ASSIGN_OR_RETURN(auto loaded,
-                         Policy::Load(*model, policy, options.policy_file, options.misspelt));
-  options.misspelt = nullptr;
+  CAIRN_ASSIGN_OR_RETURN(auto loaded, Policy::Load(*model, policy, options.policy_file));
   return std::shared_ptr<const Enforcer>(
       new Enforcer(std::move(model), std::move(loaded), std::move(options)));
 }

@@ -34,7 +34,6 @@ struct Decision {
 struct EnforcerOptions {
   std::string policy_file = "policy.csv";  // only for messages
   size_t cached_decisions = 8192;          // 0 for no cache; 128 bytes each
-  std::string* misspelt = nullptr;         // as of Policy::Load; not used afterwards
 };
 
 class Enforcer {

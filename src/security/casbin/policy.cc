@@ -24,8 +24,7 @@ constexpr size_t kMaxQuotedBytes = 64;  // of what a message repeats
 
 class PolicyLoader {
  public:
-  PolicyLoader(const Model& model, std::string_view file, std::string* misspelt)
-      : model_(model), file_(file), misspelt_(misspelt) {
+  PolicyLoader(const Model& model, std::string_view file) : model_(model), file_(file) {
     policy_.no_domain_ = policy_.symbols_.Intern("");
     for (const Columns& columns : model.names().policies) {
       policy_.tables_.emplace_back().columns = columns.names.size();
@@ -56,13 +55,6 @@ class PolicyLoader {
   }
 
  private:
-  // An error in a new policy; in one that an earlier release may have taken, a warning.
-  absl::Status NoteMisspelt(int line, std::string_view why) {
-    if (misspelt_ == nullptr) return absl::InvalidArgumentError(base::AbslView(why));
-    if (misspelt_->empty()) *misspelt_ = base::StrCat(file_, ":", line, ": ", why);
-    return absl::OkStatus();
-  }
-
   absl::Status Line(std::string_view text, int line) {
     CAIRN_ASSIGN_OR_RETURN(const PolicyRow row, ReadPolicyLine(text));
     if (row.values.empty()) return absl::OkStatus();
@@ -71,17 +63,15 @@ class PolicyLoader {
     }
     // Names of certificates and topics are UTF-8, so such a rule would hold for none.
     if (!base::IsUtf8(text)) {
-      CAIRN_RETURN_IF_ERROR(
-          NoteMisspelt(line,
-                       "this is not UTF-8, but perhaps Latin-1 or Windows-1252: convert the file, "
-                       "for example with `iconv -f WINDOWS-1252 -t UTF-8`"));
+      return absl::InvalidArgumentError(
+          "this is not UTF-8, but perhaps Latin-1 or Windows-1252: convert the file, "
+          "for example with `iconv -f WINDOWS-1252 -t UTF-8`");
     }
     for (const std::string& value : row.values) {
       for (const std::string_view quote : {"\u201c", "\u201d", "\u201e", "\u2018", "\u2019"}) {
         if (!value.starts_with(quote)) continue;
-        CAIRN_RETURN_IF_ERROR(NoteMisspelt(
-            line,
-            "a value begins with a typographic quote, which becomes part of it; use \" or none"));
+        return absl::InvalidArgumentError(
+            "a value begins with a typographic quote, which becomes part of it; use \" or none");
       }
     }
     const std::string& kind = row.values[0];
@@ -114,12 +104,11 @@ class PolicyLoader {
                                  : row.values[static_cast<size_t>(special.effect) + 1];
     const std::optional<RuleEffect> effect = ParseRuleEffect(word);
     if (!effect) {
-      const std::string why =
+      return absl::InvalidArgumentError(
           base::StrCat("the effect of a rule must be allow, deny or indeterminate, not \"",
-                       absl::CHexEscape(word.substr(0, kMaxQuotedBytes)), "\"");
-      CAIRN_RETURN_IF_ERROR(NoteMisspelt(line, why));
+                       absl::CHexEscape(word.substr(0, kMaxQuotedBytes)), "\""));
     }
-    table.effects.push_back(effect.value_or(RuleEffect::kIndeterminate));
+    table.effects.push_back(*effect);
     table.lines.push_back(line);
     int priority = 0;
     if (special.priority != kNoColumn &&
@@ -262,7 +251,6 @@ class PolicyLoader {
 
   const Model& model_;
   std::string_view file_;
-  std::string* const misspelt_;
   Policy policy_;
   std::vector<RoleGraphBuilder> builders_;
   std::vector<std::vector<RoleLink>> links_;
@@ -273,9 +261,8 @@ class PolicyLoader {
 
 absl::StatusOr<std::unique_ptr<const Policy>> Policy::Load(const Model& model,
                                                            std::string_view text,
-                                                           std::string_view file,
-                                                           std::string* misspelt) {
-  return PolicyLoader(model, file, misspelt).Run(text);
+                                                           std::string_view file) {
+  return PolicyLoader(model, file).Run(text);
 }
 
 std::string Policy::RuleText(const Model& model, size_t table, size_t rule) const {

@@ -31,15 +31,12 @@ struct RuleTable {
 class Policy {
  public:
   // Reads a policy file; `file` is only for messages. A rule whose effect is no effect is refused.
-  // With `misspelt` it is indeterminate, and the first of them is described there: for a policy
-  // that was in use before.
   // Errors: INVALID_ARGUMENT "FILE:LINE: why" for rows of a kind or a number of values the model
   // does not have (only an `eft` in the last place may be left out), priorities that are no
   // numbers, rules and patterns that do not compile; RESOURCE_EXHAUSTED for roles beyond limits.h.
   static absl::StatusOr<std::unique_ptr<const Policy>> Load(const Model& model,
                                                             std::string_view text,
-                                                            std::string_view file,
-                                                            std::string* misspelt = nullptr);
+                                                            std::string_view file);
 
   const SymbolTable& symbols() const { return symbols_; }
   const std::vector<RuleTable>& tables() const { return tables_; }
