@@ -96,6 +96,8 @@ inline constexpr Feature kArchivedEnds{8, "recording how far the archive reaches
 inline constexpr Feature kTimeFailures{9, "jobs that fail by their delivery time"};
 inline constexpr Feature kSecurityMode{9, "a stored security mode"};
 inline constexpr Feature kStoredRebalances{9, "storing a group during its rebalance"};
+inline constexpr Feature kWithdrawals{9, "confirming withdrawals of access"};
+inline constexpr Feature kSeveralAuthors{9, "dead letters with several authors"};
 }  // namespace feature
 
 // The feature with the higher level; `a` if the levels are equal.
