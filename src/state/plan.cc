@@ -111,7 +111,7 @@ class Planner {
       return;
     }
     for (const auto& [config, value] : old->second.configs) {
-      const bool is_limit = config.starts_with("retention.") || config.contains("max.");
+      const bool is_limit = config.starts_with("retention.") || config.starts_with("max");
       if (is_limit && !old->second.inherited.contains(config))
         wanted.configs.emplace(config, value);
     }

@@ -101,7 +101,8 @@ class StoredModeTest(ModeCase):
         node.flags = ["--ignore-security-mode"]
         node.start_listening()
         self.succeed(node, "user", "set", "admin", "--new-password-file", self.password)
-        self.assertIn("the cluster requires", self.cairn(node, "cluster", "health").stderr)
+        health = self.cairn(node, "cluster", "health")
+        self.assertEqual((health.returncode, "the cluster requires" in health.stdout), (1, True), health)
         self.restart(node, ["--passwords", "--acl-rules"])
         self.assertEqual(self.mode(node), {"logins", "authorization"})
 

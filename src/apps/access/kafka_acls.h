@@ -16,7 +16,6 @@ struct TranslatedAcls {
   // Rules that the model cannot say, or only together with rights that Kafka did not give, and why.
   // None of them is in `rows`.
   std::vector<std::string> problems;
-  std::vector<std::string> warnings;  // about rows that may match more clients than in Kafka
 };
 
 // `list` is the output of `kafka-acls --list`. Lines that are neither a resource nor a rule of it

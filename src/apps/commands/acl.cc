@@ -278,8 +278,6 @@ absl::StatusOr<bool> FromKafka(const AclFlags& flags) {
     return true;
   }
   const TranslatedAcls translated = TranslateKafkaAcls(list);
-  for (const std::string& warning : translated.warnings)
-    std::cerr << "warning: " << Printable(warning) << '\n';
   if (flags.client.output == OutputFormat::kJson) {
     Print({{"rows", translated.rows}, {"problems", translated.problems}});
   } else {
