@@ -9,7 +9,7 @@ import sys
 import threading
 import unittest
 
-from harness import LIMIT_S, Lab, Node, wait_until
+from harness import LIMIT_S, Cairn, Lab, Node, wait_until
 
 CAIRN = sys.argv.pop(1)
 REMOTE = "10.9.0.1"  # of this namespace, but not loopback
@@ -132,8 +132,13 @@ class CredentialsTest(unittest.TestCase):
         self.assert_refused(*remote, *login, status=1)
         self.assertIn(b"SCRAM-SHA-512", self.relay.sent)
 
+        # The bootstrap address is loopback, but the address of the partition's leader is not.
         self.cairn("topic", "create", "orders", *self.local)
-        self.assert_refused("mirror", "run", "orders", "--from", self.node.address, *plain, *self.local, status=1)
+        standby = Cairn(self.lab, "standby")
+        mirror = standby.start_mirror("run", "orders", "--from", self.node.address, *plain)
+        mirror.await_output("refusing to send a password")
+        mirror.stop()
+        self.assertNotIn(PASSWORD.encode(), self.relay.sent)
 
         self.cairn(*remote, *plain, "--from-allow-plaintext-credentials")
         self.assertIn(PASSWORD.encode(), self.relay.sent)
