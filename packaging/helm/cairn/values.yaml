@@ -13,7 +13,8 @@ tls:
   # other, so it needs the extended key usages serverAuth and clientAuth, and the names that `helm install` prints.
   # Only a certificate for the pods' names is accepted as a node's; config.peer_names replaces that rule.
   secretName: ""
-  # A separate certificate for connections between nodes, if another CA signs it.
+  # A separate certificate for connections between nodes, if another CA signs it. With insecure and passwords, several
+  # replicas require it.
   peerSecretName: ""
 # Serve the whole cluster network without TLS. Required if tls.secretName is not set. With passwords, the chart's hooks
 # and the mirror then send theirs in plaintext.

@@ -1,13 +1,20 @@
 {{- include "cairn.defaults" . }}
 {{- $config := dict "data_dir" "/var/lib/cairn" "bind_addr" "0.0.0.0:8401" "rpc_port" 8400 }}
-{{- if .Values.tls.secretName }}
-{{- range $side, $folder := dict "server" "tls" "peer" (ternary "peer-tls" "tls" (ne .Values.tls.peerSecretName "")) }}
+{{- $folders := dict }}
+{{- if .Values.tls.secretName }}{{ $folders = dict "server" "tls" "peer" "tls" }}{{ end }}
+{{- if .Values.tls.peerSecretName }}{{ $_ := set $folders "peer" "peer-tls" }}{{ end }}
+{{- range $side, $folder := $folders }}
 {{- $_ := set $config (printf "%s_tls_cert_file" $side) (printf "/etc/cairn/%s/tls.crt" $folder) }}
 {{- $_ := set $config (printf "%s_tls_key_file" $side) (printf "/etc/cairn/%s/tls.key" $folder) }}
 {{- $_ := set $config (printf "%s_tls_ca_file" $side) (printf "/etc/cairn/%s/ca.crt" $folder) }}
 {{- end }}
+{{- if $folders }}
 {{- /* The CA may also sign other services. Nodes dial each other by these names, so their certificate has them. */}}
 {{- $_ := set $config "peer_names" (list (print "*." (include "cairn.domain" .))) }}
+{{- else if and .Values.passwords.secretName (gt (int .Values.replicas) 1) }}
+{{- fail "With passwords, several replicas require tls.secretName or tls.peerSecretName: without a certificate for nodes, anyone could join and read all records." }}
+{{- end }}
+{{- if .Values.tls.secretName }}
 {{- /* The kubelet has no certificate to show. */}}
 {{- $_ := set $config "health_without_certificate" true }}
 {{- else if .Values.insecure }}

@@ -8,7 +8,7 @@ cairn{{ range . }} '{{ kindIs "string" . | ternary (toString .) (toJson .) | rep
 {{- $enforces := or .Values.aclRules.enabled .Values.config.acl_rules }}
 {{- range .Values.setup }}
 {{- $command := join " " . }}
-{{- if and (not $enforces) (regexMatch "(^| )acl (allow|deny)( |$)" $command) }}
+{{- if and (not $enforces) (regexMatch "(^| )acl (allow|deny)( |$)" $command) (not (has "--stage" .)) }}
 {{- fail (printf "setup has `%s`, but no node would enforce ACL rules. Set aclRules.enabled=true, or remove that command." $command) }}
 {{- end }}
 {{- end }}
