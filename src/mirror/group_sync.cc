@@ -131,7 +131,7 @@ bool IsSameSetting(const std::string& name, const std::optional<std::string>& a,
 
 // The edits that make `present` a copy of `wanted`. Each one names the author of the dead letters,
 // or else the mirror's user could become it.
-QueueSettings SettingEdits(QueueSettings wanted, QueueSettings present) {
+QueueSettings SettingEdits(QueueSettings wanted, QueueSettings present, bool renews_authors) {
   const std::string author(cluster::kDeadLetterAuthor.name);
   const std::optional<std::string> authors = wanted[author];
   wanted.erase(author);
@@ -140,7 +140,9 @@ QueueSettings SettingEdits(QueueSettings wanted, QueueSettings present) {
   });
 
   if (!authors) return wanted;
-  const bool has_authors = cluster::IsCopyOfAuthors(present[author].value_or(""), *authors);
+  const bool has_authors = renews_authors
+                               ? present[author] == authors
+                               : cluster::IsCopyOfAuthors(present[author].value_or(""), *authors);
   if (!wanted.empty() || !has_authors) wanted[author] = authors;
   return wanted;
 }
@@ -217,7 +219,7 @@ absl::Status GroupSync::PlanSettings(const GroupSnapshot& snapshot,
   // The snapshot's settings may be older than those that another process has stored.
   CAIRN_ASSIGN_OR_RETURN(auto latest, from_.ReadSettings(queues));
   for (const std::string& group : queues) {
-    plans[group].settings = SettingEdits(latest[group], present[group]);
+    plans[group].settings = SettingEdits(latest[group], present[group], renews_authors_);
   }
   return absl::OkStatus();
 }
@@ -416,6 +418,13 @@ absl::Status GroupSync::CarryOut(const std::string& group, Plan& plan) {
   }
   if (IsRefreshDue(group)) refreshed_ms_[group] = clock_.MonotonicNs() / 1'000'000;
   return plan.marks.empty() ? absl::OkStatus() : from_.Commit(group, plan.marks).status();
+}
+
+GroupReport GroupSync::StoreFinally(const GroupSnapshot& snapshot, const Locate& locate) {
+  renews_authors_ = true;
+  GroupReport report = Store(snapshot, locate);
+  renews_authors_ = false;
+  return report;
 }
 
 GroupReport GroupSync::Store(const GroupSnapshot& snapshot, const Locate& locate) {

@@ -85,6 +85,8 @@ class GroupSync {
   GroupSnapshot Take(MirrorEpochs epochs);
   // Raises and lowers the destination's offsets, except those of groups that are active there.
   GroupReport Store(const GroupSnapshot& snapshot, const Locate& locate);
+  // As Store, and the caller replaces the mirror's user among the authors of dead letters.
+  GroupReport StoreFinally(const GroupSnapshot& snapshot, const Locate& locate);
   // Reports what Store would do.
   GroupReport Compare(const GroupSnapshot& snapshot, const Locate& locate);
 
@@ -125,6 +127,7 @@ class GroupSync {
   bool IsRefreshDue(const std::string& group) const;
 
   const bool goes_back_;
+  bool renews_authors_ = false;  // during StoreFinally
   GroupStore& from_;
   GroupStore& to_;
   const env::Clock& clock_;

@@ -155,7 +155,7 @@ class CutOver {
     const GroupSnapshot snapshot = sync.Take(EpochsOf(topics_));
     warnings_.insert(snapshot.warnings.begin(), snapshot.warnings.end());
     CAIRN_RETURN_IF_ERROR(CheckUnreadRecords(snapshot));
-    const GroupReport report = sync.Store(snapshot, locate);
+    const GroupReport report = sync.StoreFinally(snapshot, locate);
     CAIRN_RETURN_IF_ERROR(report.status);
     CAIRN_RETURN_IF_ERROR(sync.CheckNoConflict(report, context_.target));
     warnings_.merge(sync.Remarks(report));

@@ -284,7 +284,7 @@ TEST_F(MetricsTest, FollowsPolicyAndCertificates) {
               now_s_ + 60 * kDayS);
   }
   EXPECT_EQ(Now()["cairn_tls_revocation_list_expiry_timestamp_seconds{certificate=\"server\","
-                  "authority=\"test\"}"],
+                  "authority=\"cairn test CA\"}"],
             now_s_ + 30 * kDayS);
 }
 

@@ -42,10 +42,17 @@ void AdminService::SetAccessPolicy(UnaryCall* call, const v1::SetAccessPolicyReq
     call->End(std::move(fit));
     return;
   }
-  if (!context_.security.from_cluster && !request->stage()) {
-    return call->End(absl::FailedPreconditionError(
-        "this node does not use the cluster's policy, so it would have no effect; start all nodes "
-        "with acl_from_cluster, or store the policy in advance with `cairn acl set --stage`"));
+  const auto view = context_.node.metadata();
+  const NodeId self = context_.node.id();
+  const NodeId other =
+      context_.security.from_cluster
+          ? FindNodeLacking(view->metadata, cluster::protection::kAclFromCluster, self)
+          : self;
+  if (other != NodeId() && !request->stage()) {
+    return call->End(absl::FailedPreconditionError(base::StrCat(
+        view->metadata.NodeText(other),
+        " does not use the cluster's policy, so it would have no effect there; start all nodes "
+        "with acl_from_cluster, or store the policy in advance with `cairn acl set --stage`")));
   }
   cluster::SetAccessPolicy command{.model = request->model(), .policy = request->policy()};
   if (request->has_expected_version()) command.expected_version = request->expected_version();

@@ -246,7 +246,7 @@ void AdminService::AlterCluster(UnaryCall* call, const v1::AlterClusterRequest* 
                                 v1::AlterClusterResponse* response) {
   const auto change = ReadClusterSettings(*request);
   if (!change.ok()) return call->End(change.status());
-  if (const cluster::SecurityMode lowered = LoweredBy(*change); lowered != 0) {
+  if (const cluster::SecurityMode lowered = change->lowered_security; lowered != 0) {
     const std::string item = "lower security: " + cluster::SecurityText(lowered);
     absl::Status audited = call->report().guard().Check(operations::kAlterCluster, {.item = item});
     if (!audited.ok()) return call->End(std::move(audited));

@@ -22,12 +22,16 @@ absl::Status CheckPeerAuthorities(const security::TlsIdentityTexts& tls) {
   if (of_clients.empty()) return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(const auto client_side, security::ReadCertificates(of_clients));
   CAIRN_ASSIGN_OR_RETURN(const auto authorities, security::ReadCertificates(tls.peer.authorities));
+  const std::string known =
+      base::StrCat(of_clients, "\n", tls.peer.authorities, "\n", tls.peer.certificate);
 
   for (const security::Certificate& authority : authorities) {
-    const auto is_below = [&](const security::Certificate& one) {
-      return one == authority || security::HasSigned(authority, one);
+    // The node's certificate file may have the CAs between this one and that of the clients.
+    CAIRN_ASSIGN_OR_RETURN(const auto issuers, security::ChainOf(authority.pem, known));
+    const auto is_related = [&](const security::Certificate& one) {
+      return std::ranges::contains(issuers, one) || security::HasSigned(authority, one);
     };
-    if (IsOwnAuthority(authority) || std::ranges::none_of(client_side, is_below)) continue;
+    if (IsOwnAuthority(authority) || std::ranges::none_of(client_side, is_related)) continue;
     return absl::InvalidArgumentError(base::StrCat(
         "the CA \"", authority.subject,
         "\" is used for both clients and nodes, so any service with a certificate from it could "
@@ -43,9 +47,14 @@ cluster::SecurityMode SecurityModeOf(const ServerConfig& config) {
   if (!config.server_tls.certificate.empty()) mode |= cluster::protection::kTls;
   if (!config.peer_tls.certificate.empty()) mode |= cluster::protection::kPeerTls;
   if (config.names_clients()) mode |= cluster::protection::kLogins;
-  if (config.acl_rules || !config.acl_model_file.empty()) {
-    mode |= cluster::protection::kAuthorization;
+  if (config.acl_rules)
+    mode |= cluster::protection::kAuthorization | cluster::protection::kAclRules;
+  if (!config.acl_model_file.empty()) {
+    mode |= cluster::protection::kAuthorization | cluster::protection::kAclPolicy;
   }
+  if (config.acl_from_cluster) mode |= cluster::protection::kAclFromCluster;
+  if (!config.server_tls.revocations.empty()) mode |= cluster::protection::kCrl;
+  if (!config.peer_tls.revocations.empty()) mode |= cluster::protection::kPeerCrl;
   return mode;
 }
 

@@ -4,7 +4,9 @@
 #include <sys/resource.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <limits>
+#include <string>
 
 #include "absl/synchronization/mutex.h"
 #include "base/malloc_tuning.h"
@@ -13,6 +15,19 @@ namespace cairn::server {
 void TuneProcess() {
   base::TuneMalloc();
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+}
+
+void KeepLoopbackFromProxies() {
+  static constexpr char kLoopback[] = "localhost,127.0.0.1,127.0.0.0/8,::1";
+  const char* const lower = std::getenv("no_proxy");
+  const char* const upper = std::getenv("NO_PROXY");
+  const auto extend = [](const char* name, const char* hosts) {
+    const std::string former = hosts == nullptr ? "" : hosts;
+    if (former == "*") return;
+    setenv(name, (former.empty() ? kLoopback : former + "," + kLoopback).c_str(), 1);
+  };
+  extend("no_proxy", lower != nullptr ? lower : upper);
+  if (const char* const of_grpc = std::getenv("no_grpc_proxy")) extend("no_grpc_proxy", of_grpc);
 }
 
 int RaiseDescriptorLimit() {

@@ -16,4 +16,8 @@ int RaiseDescriptorLimit();
 // holds keys. Somebody with CAP_SYS_PTRACE may still look.
 void DenyCoreDumps();
 
+// The OpenTelemetry SDK has no option for it, and would send a local collector's credentials to a
+// proxy. Changes the environment, so call it before other threads exist.
+void KeepLoopbackFromProxies();
+
 }  // namespace cairn::server

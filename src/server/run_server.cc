@@ -263,6 +263,7 @@ int RunServer(const ServerConfig& config,
               const std::function<void(const std::string& address)>& ready,
               const std::function<absl::StatusOr<ServerConfig>()>& reread) {
   base::LimitArenas(DivideMemory(config, MemoryLimit()).limit, CpuLimit());
+  KeepLoopbackFromProxies();
   ProcessEvents events;
   signal(SIGPIPE,
          SIG_IGN);  // a reader of our stderr that goes away must not take the server with it

@@ -25,8 +25,8 @@ constexpr char kEveryoneProduces[] = "p, alice, *, produce, allow\n";
 class TlsTest : public SecureFixture {
  protected:
   TlsTest()
-      : other_authority_(security::MakeAuthority("other", now_s_ - kDayS, now_s_ + kDayS).value()) {
-  }
+      : other_authority_(
+            security::MakeAuthority("cairn other CA", now_s_ - kDayS, now_s_ + kDayS).value()) {}
 
   void SetUp() override {
     WritePolicy(kEveryoneProduces);
@@ -273,7 +273,7 @@ class OldListTest : public RevocationTest {
 };
 
 TEST_F(OldListTest, WhoIsLockedOutHearsWhichListIsMissing) {
-  constexpr char kExpired[] = "the revocation list of the CA \"test\" has expired";
+  constexpr char kExpired[] = "the revocation list of the CA \"cairn test CA\" has expired";
   constexpr char kMissing[] = "there is no revocation list for its CA \"other\"";
   const security::TlsFiles alice = Issue(ClientRequest("alice"));
   EXPECT_THAT(ProduceOver(ChannelOf(alice)).message(), HasSubstr(kExpired));
@@ -307,7 +307,7 @@ TEST_F(RevocationProbeTest, AListIsWarnedOfFourteenDaysBeforeItsEnd) {
   UseListFor(14);
   EXPECT_TRUE(Await([&] { return Ready().find("[!]revocations") != std::string::npos; }));
   EXPECT_THAT(Ready(), StartsWith("HTTP/1.1 200 OK"));
-  EXPECT_THAT(Ready(), HasSubstr("the CA \"test\", used for nodes, expires in 13 days"));
+  EXPECT_THAT(Ready(), HasSubstr("the CA \"cairn test CA\", used for nodes, expires in 13 days"));
   EXPECT_THAT(Logged(), HasSubstr("a revocation list is needed"));
 }
 

@@ -1,5 +1,6 @@
 // Users with passwords, in every protocol: which clients are let in, and which connections end with
 // a password.
+#include <ctime>
 #include <fstream>
 #include <nlohmann/json.hpp>
 
@@ -10,6 +11,7 @@
 #include "kafka/messages.h"
 #include "monitoring/group_client_testing.h"
 #include "monitoring/scrape_testing.h"
+#include "security/tls/certificate_authority.h"
 #include "security/users/password.h"
 #include "server/cluster_testing.h"
 #include "server/server_testing.h"
@@ -250,7 +252,31 @@ class UsersOfAClusterTest : public ClusterFixture {
     std::ofstream(file, std::ios::binary) << kAdminPassword;
     config.passwords = true;
     config.admin_password_file = file;
+
+    config.peer_tls = {.certificate = Write("node.pem", node_.certificate),
+                       .key = Write("node-key.pem", node_.key),
+                       .authorities = Write("ca.pem", authority_.certificate),
+                       .revocations = {}};
   }
+
+ private:
+  // Running nodes watch their files.
+  std::string Write(const std::string& name, const std::string& text) const {
+    const std::string path = directory_.path() + "/" + name;
+    if (!std::ifstream(path)) std::ofstream(path, std::ios::binary) << text;
+    return path;
+  }
+
+  const int64_t now_s_ = std::time(nullptr);
+  const security::PemPair authority_ =
+      security::MakeAuthority("nodes", now_s_ - 3600, now_s_ + 86'400).value();
+  const security::PemPair node_ =
+      security::IssueCertificate(authority_, {.common_name = "node",
+                                              .hosts = {"127.0.0.1"},
+                                              .server = true,
+                                              .not_before_s = now_s_ - 3600,
+                                              .not_after_s = now_s_ + 86'400})
+          .value();
 };
 
 TEST_F(UsersOfAClusterTest, AUserWhoIsDeletedAtOneNodeLosesItsConnectionsAtAll) {

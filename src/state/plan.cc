@@ -270,6 +270,15 @@ class Planner {
           cluster::kDeadLetterCopies.name, " to true, or to false for letters without jobs"));
     }
 
+    // Someone may have taken the queue over since the file was written.
+    if (options_.protects_queues && IsSet(old, cluster::kDeadLetterAuthor) &&
+        groups::NameLetterAuthors(TextOf(settings, cluster::kDeadLetterAuthor)).ok() &&
+        IsSet(settings, cluster::kDeadLetterAuthor) &&
+        TextOf(old, cluster::kDeadLetterTopic) == TextOf(settings, cluster::kDeadLetterTopic)) {
+      settings.erase(std::string(cluster::kDeadLetterAuthor.name));
+      keep(cluster::kDeadLetterAuthor);
+    }
+
     std::vector<std::string> details;
     cluster::ConfigureGroup edit{.group = group,
                                  .settings = Edits(cluster::VisibleSettings(old),

@@ -163,6 +163,20 @@ class CredentialsTest(unittest.TestCase):
         self.cairn("schema", "import", f"http://{self.node.address}", *self.local, *credentials, **proxy)
         self.assertNotIn(BASIC, self.relay.sent)
 
+    def test_a_proxy_gets_nothing_for_a_local_collector(self):
+        collector = Relay("127.0.0.1", self.node.port)
+        server = Node(self.lab, "exporter", "--otlp-endpoint", f"http://{collector.address}")
+        server.environment = self.lab.environment | {
+            "OTEL_EXPORTER_OTLP_METRICS_HEADERS": f"x-api-key={TOKEN}",
+            "OTEL_METRIC_EXPORT_INTERVAL": "100",
+            "http_proxy": f"http://{self.relay.address}",
+            "no_proxy": "",
+            "NO_PROXY": "",
+        }
+        server.start_listening()
+        wait_until(lambda: TOKEN.encode() in collector.sent + self.relay.sent, "the metrics are exported")
+        self.assertNotIn(TOKEN.encode(), self.relay.sent)
+
     def test_a_collector_gets_no_headers(self):
         server = Node(self.lab, "exporter", "--otlp-endpoint", f"http://{self.relay.address}")
         server.environment = self.lab.environment | {

@@ -1,4 +1,5 @@
-"""security_mode_test.py CAIRN: no node serves with less security than its cluster, and only nodes join."""
+"""security_mode_test.py CAIRN: no node serves with less security than its cluster, and only nodes join.
+Needs openssl."""
 
 import json
 import shutil
@@ -11,6 +12,10 @@ import secured
 from harness import Lab, Node, wait_until
 
 CAIRN = sys.argv.pop(1)
+MODEL = (
+    "[request_definition]\nr = sub, obj, act\n[policy_definition]\np = sub, obj, act\n"
+    "[policy_effect]\ne = some(where (p.eft == allow))\n[matchers]\nm = r.act == p.act\n"
+)
 
 
 class ModeCase(unittest.TestCase):
@@ -92,6 +97,28 @@ class StoredModeTest(ModeCase):
         self.restart(last, self.flags())
         self.assertEqual(self.members(first), ["a", "b", "c"])
 
+    def test_a_node_keeps_its_source_of_permissions_and_its_revocation_lists(self):
+        for words in (["issue", "former"], ["revoke", "former"]):
+            subprocess.run([CAIRN, "certs", *words, "--dir", self.certs], check=True, capture_output=True)
+        self.settings["tls"].append(f"--server-tls-ca-file={self.certs}/ca.pem")
+        policy = self.lab.write("policy", "p, admin, *, cluster\n")
+        self.settings |= {
+            "authorization": ["--acl-model-file", self.lab.write("model", MODEL), "--acl-policy-file", policy],
+            "acl_from_cluster": ["--acl-from-cluster"],
+            "crl": [f"--server-tls-crl-file={self.certs}/crl.pem"],
+            "peer_crl": [f"--peer-tls-crl-file={self.certs}/crl.pem"],
+        }
+        node = self.node("a", self.flags())
+        node.start_listening()
+        self.assertEqual(self.mode(node), set(self.settings))
+        node.stop()
+
+        for name in ("acl_from_cluster", "crl", "peer_crl"):
+            node.flags = self.flags(name)
+            self.assert_refused(node, f"requires {name},")
+        node.flags = [*self.flags("authorization", "acl_from_cluster"), "--acl-rules"]
+        self.assert_refused(node, "requires acl_policy,")
+
     def test_a_single_node_needs_an_option_to_run_without_its_logins(self):
         (node,) = self.start(1, self.flags("tls", "peer_tls"))
         node.stop()
@@ -125,6 +152,10 @@ class StoredModeTest(ModeCase):
             lambda: any("lower security: authorization" in one.read_text() for one in audit.parent.glob("audit-*")),
             "it is audited",
         )
+        self.restart(nodes[0], nodes[0].flags)
+        wait_until(lambda: "authorization" in self.mode(nodes[0]), "the unused lowering ends")
+
+        self.succeed(nodes[0], "cluster", "set", "--lower-security", "authorization")
         for node in nodes:
             self.restart(node, less)
         self.assertEqual(self.mode(nodes[0]), {"tls", "peer_tls", "logins"})
@@ -157,11 +188,7 @@ class StoredModeTest(ModeCase):
         self.assertNotIn("payments", self.succeed(node, "topic", "list"))
         self.assertEqual(self.cairn(node, "apply", "-", "--stage", stdin=state).returncode, 0)
 
-        model = self.lab.write(
-            "model",
-            "[request_definition]\nr = sub, obj, act\n[policy_definition]\np = sub, obj, act\n"
-            "[policy_effect]\ne = some(where (p.eft == allow))\n[matchers]\nm = r.act == p.act\n",
-        )
+        model = self.lab.write("model", MODEL)
         words = ("acl", "set", "--model", model, "--policy", self.lab.write("policy", "p, ops, *, cluster\n"))
         self.assertIn("--stage", self.cairn(node, *words).stderr)
         self.succeed(node, *words, "--stage")
@@ -198,6 +225,19 @@ class AdmissionTest(ModeCase):
         self.await_log(second, "admits no new node")
         self.restart(first, named)
         self.succeed(first, "cluster", "health", "--nodes", "2")
+
+    def test_so_does_an_authority_for_nodes_below_that_of_the_clients(self):
+        def issue(name, *options):
+            words = ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj"]
+            files = ["-out", f"{name}.pem", "-keyout", f"{name}-key.pem"]
+            subprocess.run(["openssl", *words, f"/CN={name}", *files, *options], cwd=own, check=True)
+
+        (own := self.lab.directory / "company").mkdir()
+        issue("root")
+        issue("ca", "-CA", "root.pem", "-CAkey", "root-key.pem")
+        subprocess.run([CAIRN, "certs", "issue", "node", "--node", "--dir", own], check=True)
+        self.settings["peer_tls"] = secured.tls_flags(CAIRN, own, "peer")
+        self.assert_refused(self.node("a", [*self.flags(), f"--server-tls-ca-file={own}/root.pem"]), "peer_names")
 
     def test_a_foreign_authority_for_nodes_alone_requires_nothing(self):
         own = self.lab.directory / "nodes"

@@ -305,6 +305,22 @@ class OperatorTest(QueueTest):
         for copy in (applied, restored, standby):
             self.assert_letters_wait_for(copy, "bulk-jobs", "bulk")
 
+        # The file does not undo a takeover.
+        applied.admin.run("queue", "set", "bulk-jobs", "--dead-letters", "bulk-letters")
+        self.assertEqual(applied.admin.run("apply", "-", stdin=document), "no changes\n")
+
+    def test_a_promoted_queue_does_not_depend_on_the_user_of_the_mirror(self):
+        source, standby = (Teams(self.lab, f"promoted-{name}") for name in "ab")
+        source.bulk.run("topic", "create", "bulk-jobs")
+        source.bulk.run("queue", "create", "bulk-jobs", "--topics", "bulk-jobs")
+        standby.manage("acl", "allow", "shop", "all", "--topics", "*", "--groups", "*")
+        login = ("--from", source.admin.address, "--from-user", "admin")
+        words = (*login, "--from-password-file", source.password_file("admin"), "bulk-jobs", "bulk-jobs-dead-letters")
+        standby.shop.run("mirror", "run", "--once", *words)
+        self.assertRegex(standby.admin.run("export", "--only", "groups"), "author: .*,")
+        standby.admin.run("mirror", "promote", *words, "--quiet-ms", "100")
+        self.assertEqual(*(one.admin.run("export", "--only", "groups") for one in (source, standby)))
+
     def test_an_author_from_a_file_gives_its_user_no_permission(self):
         teams = Teams(self.lab, "forged")
         teams.bulk.run("topic", "create", "bulk-letters", "--config", "errors.deadletterqueue.group.enable=true")

@@ -453,7 +453,7 @@ void AddClusterCommand(CLI::App& app, Chosen& chosen) {
             "Disk usage above which replicas move to other nodes (initially 85)")
       ->type_name("N");
   std::vector<std::string> protections;
-  for (const cluster::Protection& one : cluster::kProtections) protections.emplace_back(one.name);
+  for (const cluster::Protection& one : cluster::Protections()) protections.emplace_back(one.name);
   set->add_option_function<std::vector<std::string>>(
          "--lower-security",
          [change = &set_flags->settings](const std::vector<std::string>& names) {

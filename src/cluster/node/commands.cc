@@ -319,7 +319,7 @@ void Commands::FormCluster() {
     init.cluster_id = core_.directory->identity().cluster_id;
     init.node_uuid = core_.directory->identity().node_uuid;
     init.node = core_.options.description;
-    RequireSecurity(core_.options.security, init.settings);
+    init.settings.security = core_.options.security;
     init.time_ms = core_.dependencies.clock->WallMs();
     RunHere(std::move(init), ignore);
   }

@@ -20,6 +20,8 @@ namespace cairn::cluster {
 namespace {
 
 constexpr size_t kMaxClaims = 16;
+// A lowering of the security mode that no node has used by then was abandoned.
+constexpr int64_t kLoweringMs = 3'600'000;
 
 }  // namespace
 
@@ -34,8 +36,12 @@ void Registration::Poll() {
   CheckIdentity(view->metadata);
   ComeBack(view->metadata);
   RememberLostNodes(view->metadata);
+  Update(view->metadata);
+}
+
+void Registration::Update(const Metadata& metadata) {
   if (updates_ || core_.stopping || !core_.gate->caught_up()) return;
-  std::optional<Command> update = NextUpdate(view->metadata);
+  std::optional<Command> update = NextUpdate(metadata);
   if (!update) return;
   updates_ = true;
   commands_.Run(*std::move(update),
@@ -55,7 +61,11 @@ std::optional<Command> Registration::NextUpdate(const Metadata& metadata) {
     return SetClusterIdentity{identity};
   }
 
-  const ReportSecurity report{.node = self->id, .mode = core_.options.security};
+  const bool is_abandoned = core_.NowMs() - lowered_since_ms_ > kLoweringMs;
+  const ReportSecurity report{
+      .node = self->id,
+      .mode = core_.options.security,
+      .unused_lowering = is_abandoned ? lowered_ : lowered_before_start_.value_or(0)};
   if (IsNews(metadata, report) && MayUseUnasked(metadata, feature::kSecurityMode)) return report;
 
   if (!Has(metadata, feature::kNodeMarks)) return std::nullopt;
@@ -89,7 +99,16 @@ void Registration::FollowSecurityMode(const Metadata& metadata) {
     return core_.End(NodeEnd::kRefused, std::string(enough.message()));
   }
 
-  const SecurityMode required = RequiredSecurity(metadata.settings);
+  const bool is_first = !lowered_before_start_;
+  if (metadata.lowered_security != lowered_) lowered_since_ms_ = core_.NowMs();
+  lowered_ = metadata.lowered_security;
+  lowered_before_start_ = lowered_before_start_.value_or(protection::kAll) & lowered_;
+  // The node may be stopped again before its next poll.
+  if (is_first && core_.options.security != 0) {
+    core_.scope.Post([this] { Update(core_.metadata()->metadata); });
+  }
+
+  const SecurityMode required = metadata.settings.security;
   if (required == logged_mode_) return;
   logged_mode_ = required;
   core_.Event(

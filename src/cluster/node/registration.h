@@ -61,6 +61,7 @@ class Registration {
   bool HasOtherMembers() const;
   std::optional<bool> IsUnused() const;
   void ComeBack(const Metadata& metadata);
+  void Update(const Metadata& metadata);
   // The command that brings this node's marks and stop lease up to date, if they are not.
   std::optional<Command> NextUpdate(const Metadata& metadata);
 
@@ -71,6 +72,9 @@ class Registration {
   bool reported_other_cluster_ = false;
   bool reported_other_identity_ = false;
   SecurityMode logged_mode_ = 0;
+  std::optional<SecurityMode> lowered_before_start_;  // absent: the node has not caught up yet
+  SecurityMode lowered_ = 0;                          // as in the metadata
+  int64_t lowered_since_ms_ = 0;
   std::string former_address_;
   std::map<base::Uuid, std::string> claims_;
   std::map<std::string, base::Uuid> elsewhere_;  // addresses of members of other clusters

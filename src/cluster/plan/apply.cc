@@ -59,10 +59,9 @@ ApplyResult ApplyTo(Metadata& metadata, const SetClusterIdentity& c) {
 }
 
 ApplyResult ApplyTo(Metadata& metadata, const ChangeSettings& c) {
-  const ClusterSettings settings = Changed(metadata.settings, c);
-  CAIRN_RETURN_IF_ERROR(ValidateClusterSettings(settings));
+  CAIRN_RETURN_IF_ERROR(ValidateClusterSettings(Changed(metadata.settings, c)));
   CAIRN_RETURN_IF_ERROR(TakeSecurityChange(metadata, c));
-  metadata.settings = settings;
+  metadata.settings = Changed(metadata.settings, c);
   if (c.balance_paused != false) return CommandResult{};
   metadata.reassigned_ms = 0;
   const auto topics = metadata.topics;

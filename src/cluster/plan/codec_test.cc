@@ -65,7 +65,7 @@ std::vector<Command> OneOfEach() {
       RetireRecoveries{},
       RecordGap{TopicNumber(1), PartitionId(2), 3, 4},
       SetClusterIdentity{"shop/cairn"},
-      ReportSecurity{NodeId(1), protection::kAll},
+      ReportSecurity{NodeId(1), protection::kAll, protection::kTls},
       SetProducerBase{int64_t{1} << 45},
       RecordArchivedEnds{{{TopicNumber(1), PartitionId(2), Offset(3)}}},
       RecordVoters{{{TopicNumber(7), PartitionId(1), Ids({1, 2}), 12, 11, NodeId(3)}}},

@@ -42,7 +42,7 @@ struct InitCluster {
 
   static constexpr std::string_view kName = "init_cluster";
   Feature Needs() const {
-    return RequiredSecurity(settings) == 0 ? feature::kEveryRelease : feature::kSecurityMode;
+    return settings.security == 0 ? feature::kEveryRelease : feature::kSecurityMode;
   }
   static void Fields(auto& self, auto& v) {
     v("cluster_id", self.cluster_id);

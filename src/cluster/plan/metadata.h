@@ -139,7 +139,7 @@ struct NodeInfo {
     v("has_first_copies", self.has_first_copies, field::IfSet());
     v("fence", self.fence, field::IfSet());
     v("stop_lease", self.stop_lease, field::IfSet());
-    v("security", self.security, field::kSecurityMode);
+    v("security", self.security, field::kPositive.IfSet());
   }
   friend bool operator==(const NodeInfo&, const NodeInfo&) = default;
 };
@@ -313,7 +313,7 @@ struct Metadata {
   base::Uuid cluster_id;  // nil: there is no cluster yet
   std::string identity;   // as in cluster_identity.h; "": none
   ClusterSettings settings;
-  // An operator has given these up, so they are not required again before a node has dropped them.
+  // An operator has given these up, so they are not required again before a node has restarted.
   SecurityMode lowered_security = 0;
   NodeId next_node{1};
   TopicNumber next_topic{1};
@@ -389,7 +389,7 @@ struct Metadata {
     v("cluster_id", self.cluster_id);
     v("identity", self.identity, field::IfSet());
     v("settings", self.settings);
-    v("lowered_security", self.lowered_security, field::kSecurityMode);
+    v("lowered_security", self.lowered_security, field::kPositive.IfSet());
     v("next_node", self.next_node);
     v("next_topic", self.next_topic);
     v("next_producer_id", self.next_producer_id, field::kNotNegative);

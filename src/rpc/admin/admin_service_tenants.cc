@@ -60,10 +60,9 @@ absl::Status CheckDenialsAreEnforced(const ServiceContext& context,
 
   const auto view = context.node.metadata();
   const NodeId self = context.node.id();
-  const NodeId open =
-      context.security.uses_acls()
-          ? FindNodeLacking(view->metadata, cluster::protection::kAuthorization, self)
-          : self;
+  const NodeId open = context.security.uses_acls()
+                          ? FindNodeLacking(view->metadata, cluster::protection::kAclRules, self)
+                          : self;
   if (open == NodeId()) return absl::OkStatus();
   return absl::FailedPreconditionError(base::StrCat(
       view->metadata.NodeText(open),

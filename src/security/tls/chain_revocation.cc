@@ -39,6 +39,19 @@ bool IsDeltaList(const X509_CRL* list) {
   return X509_CRL_get_ext_by_NID(list, NID_delta_crl, -1) >= 0;
 }
 
+bool IsBaseOf(const X509_CRL* full, const X509_CRL* delta) {
+  if (IsDeltaList(full)) return false;
+  if (X509_NAME_cmp(X509_CRL_get_issuer(full), X509_CRL_get_issuer(delta)) != 0) return false;
+
+  const auto number_of = [](const X509_CRL* list, int extension) {
+    return std::unique_ptr<ASN1_INTEGER, Freed<ASN1_INTEGER_free>>(
+        static_cast<ASN1_INTEGER*>(X509_CRL_get_ext_d2i(list, extension, nullptr, nullptr)));
+  };
+  const auto number = number_of(full, NID_crl_number);
+  const auto base = number_of(delta, NID_delta_crl);
+  return number != nullptr && base != nullptr && ASN1_INTEGER_cmp(number.get(), base.get()) >= 0;
+}
+
 void KeepRevocationLists(X509_STORE* store, std::vector<RevocationListPtr> lists) {
   const int kept = X509_STORE_set_ex_data(store, KeptListsSlot(), new KeptLists(std::move(lists)));
   CAIRN_CHECK(kept == 1, "OpenSSL has no memory for the revocation lists");

@@ -17,6 +17,8 @@ namespace cairn::security {
 using RevocationListPtr = std::unique_ptr<X509_CRL, Freed<X509_CRL_free>>;
 
 bool IsDeltaList(const X509_CRL* list);
+// Whether `full` is a full list with everything that `delta` leaves out (RFC 5280, section 5.2.4).
+bool IsBaseOf(const X509_CRL* full, const X509_CRL* delta);
 
 // `store` owns the lists from now on. Call it once, before the store is shared.
 void KeepRevocationLists(X509_STORE* store, std::vector<RevocationListPtr> lists);

@@ -28,14 +28,14 @@ class ChainRevocationTest : public testing::Test {
     return MakeRevocationList(issuer, serials, lab_.now_s() - age_s).value();
   }
 
-  // It is newer than the lists of ListOf.
-  std::string DeltaOf(const PemPair& issuer, const std::vector<PemPair>& revoked) const {
-    const std::string full = ListOf(issuer, revoked, 10);
+  // `extension` is NID_crl_number for a full list, and NID_delta_crl for the base of a delta list.
+  static std::string Numbered(const PemPair& issuer, const std::string& full, int extension,
+                              int number) {
     const BioPtr text(BIO_new_mem_buf(full.c_str(), -1));
     const RevocationListPtr list(PEM_read_bio_X509_CRL(text.get(), nullptr, nullptr, nullptr));
     const std::unique_ptr<ASN1_INTEGER, Freed<ASN1_INTEGER_free>> base_number(ASN1_INTEGER_new());
-    ASN1_INTEGER_set(base_number.get(), 1);
-    EXPECT_EQ(X509_CRL_add1_ext_i2d(list.get(), NID_delta_crl, base_number.get(), 1, 0), 1);
+    ASN1_INTEGER_set(base_number.get(), number);
+    EXPECT_EQ(X509_CRL_add1_ext_i2d(list.get(), extension, base_number.get(), 1, 0), 1);
 
     const BioPtr key_text(BIO_new_mem_buf(issuer.key.c_str(), -1));
     const KeyPtr key(PEM_read_bio_PrivateKey(key_text.get(), nullptr, nullptr, nullptr));
@@ -80,8 +80,9 @@ TEST_F(ChainRevocationTest, ARevokedIntermediateCaLosesItsCertificatesAndNoOther
 TEST_F(ChainRevocationTest, AFullListAndItsDeltaBothRevoke) {
   const PemPair leaked = Issue(root_, "leaked");
   const PemPair recent = Issue(root_, "recent");
-  const std::string full = ListOf(root_, {leaked}) + ListOf(team_, {});
-  const std::string delta = DeltaOf(root_, {recent, team_});
+  const std::string full =
+      Numbered(root_, ListOf(root_, {leaked}), NID_crl_number, 2) + ListOf(team_, {});
+  const std::string delta = Numbered(root_, ListOf(root_, {recent, team_}, 10), NID_delta_crl, 2);
 
   for (const std::string& lists : {full + delta, delta + full}) {
     for (const std::string& chain : {leaked.certificate, recent.certificate, shop_chain_}) {
@@ -90,6 +91,8 @@ TEST_F(ChainRevocationTest, AFullListAndItsDeltaBothRevoke) {
     EXPECT_EQ(Rejection(lists, Issue(root_, "valid").certificate), "");
   }
   EXPECT_THAT(Rejection(delta, leaked.certificate), testing::HasSubstr("has only a delta list"));
+  const std::string older = Numbered(root_, ListOf(root_, {}), NID_crl_number, 1);
+  EXPECT_THAT(Rejection(older + delta, leaked.certificate), testing::HasSubstr("older full list"));
 }
 
 TEST_F(ChainRevocationTest, TheListOfAnotherCaWithTheSameNameRevokesNothing) {

@@ -237,15 +237,17 @@ absl::Status TlsContext::UseRevocations(const std::string& file, const std::stri
                       : base::StrCat("cannot be read completely: ", TakeOpensslError()));
   }
 
+  // OpenSSL skips whatever lies between PEM blocks, and DER always has bytes like this.
+  if (pem.contains('\x02')) return Refuse(file, "has a list in DER form; convert it to PEM");
   for (const RevocationListPtr& list : lists) {
-    const X509_NAME* const issuer = X509_CRL_get_issuer(list.get());
-    const auto is_full_list = [issuer](const RevocationListPtr& other) {
-      return !IsDeltaList(other.get()) &&
-             X509_NAME_cmp(X509_CRL_get_issuer(other.get()), issuer) == 0;
+    if (!IsDeltaList(list.get())) continue;
+    const auto is_base = [&list](const RevocationListPtr& other) {
+      return IsBaseOf(other.get(), list.get());
     };
-    if (std::ranges::any_of(lists, is_full_list)) continue;
-    return Refuse(file, base::StrCat("has only a delta list of the CA \"", NameOf(issuer),
-                                     "\"; add its full revocation list"));
+    if (std::ranges::any_of(lists, is_base)) continue;
+    return Refuse(file, base::StrCat("has only a delta list of the CA \"",
+                                     NameOf(X509_CRL_get_issuer(list.get())),
+                                     "\", or an older full list; add its current full list"));
   }
 
   KeepRevocationLists(store, std::move(lists));

@@ -154,8 +154,9 @@ std::vector<StoredSample> StoredSamples() {
   samples.emplace_back(identified);
   samples.emplace_back(Command(RecordArchivedEnds{{{full, PartitionId(1), Offset(28)}}}));
   Metadata secured = TestCluster(1);
-  for (const Command& command : {Command(ReportSecurity{NodeId(1), protection::kAll}),
-                                 Command(ChangeSettings{.requires_logins = false})}) {
+  for (const Command& command :
+       {Command(ReportSecurity{NodeId(1), 15, protection::kTls}),
+        Command(ChangeSettings{.lowered_security = 4, .raised_security = 2})}) {
     samples.emplace_back(command);
     Do(secured, command);
   }

@@ -92,8 +92,7 @@ int32_t StoredFeatureLevel(const Metadata& metadata) {
   note(metadata.reassigned_ms != 0 || metadata.settings.balance_paused, feature::kBalancing);
   note(!metadata.identity.empty(), feature::kClusterIdentity);
   note(metadata.skipped_producers.end != 0, feature::kProducerBase);
-  note((RequiredSecurity(metadata.settings) | metadata.lowered_security) != 0,
-       feature::kSecurityMode);
+  note((metadata.settings.security | metadata.lowered_security) != 0, feature::kSecurityMode);
   note(!metadata.group_settings.empty(), feature::kGroupSettings);
   for (const auto& [group, settings] : metadata.group_settings) note(true, FeatureOf(settings));
 

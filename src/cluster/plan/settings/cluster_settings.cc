@@ -18,7 +18,8 @@ absl::Status CheckSettingRange(const ClusterSetting<Value>& row, int64_t value) 
 }  // namespace
 
 Feature ChangeSettings::Needs() const {
-  Feature needed = feature::kEveryRelease;
+  const bool changes_security = (lowered_security | raised_security) != 0;
+  Feature needed = changes_security ? feature::kSecurityMode : feature::kEveryRelease;
   ForEachClusterSetting([&](const auto& row) {
     if ((this->*row.change).has_value()) needed = Newer(needed, row.feature);
   });

@@ -40,11 +40,8 @@ struct ClusterSettings {
   bool balance_paused = false;
   // Each node verifies all its logs once in about this time. 0: it does not.
   int64_t scrub_interval_ms = 7LL * 24 * 3600 * 1000;
-  // The security mode (security_mode.h).
-  bool requires_tls = false;
-  bool requires_peer_tls = false;
-  bool requires_logins = false;
-  bool requires_authorization = false;
+  // The SecurityMode that every node must have. It is no row of the table (security_mode.h).
+  int32_t security = 0;
 
   static void Fields(auto& self, auto& v);
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
@@ -59,10 +56,9 @@ struct ChangeSettings {
   std::optional<int32_t> disk_high_percent = {};
   std::optional<bool> balance_paused = {};  // false also unpins all partitions
   std::optional<int64_t> scrub_interval_ms = {};
-  std::optional<bool> requires_tls = {};
-  std::optional<bool> requires_peer_tls = {};
-  std::optional<bool> requires_logins = {};
-  std::optional<bool> requires_authorization = {};
+  // These protections are no longer required, and these are required again.
+  int32_t lowered_security = 0;
+  int32_t raised_security = 0;
 
   static constexpr std::string_view kName = "change_settings";
   Feature Needs() const;
@@ -81,11 +77,6 @@ struct ClusterSetting {
   Feature feature;
   bool in_api = true;  // clients may read and change it
 };
-
-constexpr ClusterSetting<bool> SecuritySetting(const char* name, bool ClusterSettings::*value,
-                                               std::optional<bool> ChangeSettings::*change) {
-  return {name, value, change, false, true, feature::kSecurityMode};
-}
 
 inline constexpr std::tuple kClusterSettings = {
     ClusterSetting<int32_t>{.name = "default_replication_factor",
@@ -132,13 +123,6 @@ inline constexpr std::tuple kClusterSettings = {
                             .low = 0,
                             .high = kMaxScrubIntervalMs,
                             .feature = feature::kVerification},
-    SecuritySetting("requires_tls", &ClusterSettings::requires_tls, &ChangeSettings::requires_tls),
-    SecuritySetting("requires_peer_tls", &ClusterSettings::requires_peer_tls,
-                    &ChangeSettings::requires_peer_tls),
-    SecuritySetting("requires_logins", &ClusterSettings::requires_logins,
-                    &ChangeSettings::requires_logins),
-    SecuritySetting("requires_authorization", &ClusterSettings::requires_authorization,
-                    &ChangeSettings::requires_authorization),
 };
 
 // Calls `visit(row)` for each row of the table, in order.
@@ -151,10 +135,13 @@ void ClusterSettings::Fields(auto& self, auto& v) {
     const bool always = row.feature.level == feature::kEveryRelease.level;
     v(row.name, self.*row.value, always ? JsonRule() : field::IfSet(ClusterSettings().*row.value));
   });
+  v("security", self.security, field::kPositive.IfSet());
 }
 
 void ChangeSettings::Fields(auto& self, auto& v) {
   ForEachClusterSetting([&](const auto& row) { v(row.name, self.*row.change); });
+  v("lowered_security", self.lowered_security, field::kPositive.IfSet());
+  v("raised_security", self.raised_security, field::kPositive.IfSet());
 }
 
 // `settings` with the members that `change` sets.

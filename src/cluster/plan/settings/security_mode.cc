@@ -1,5 +1,7 @@
 #include "cluster/plan/settings/security_mode.h"
 
+#include <array>
+#include <optional>
 #include <vector>
 
 #include "absl/strings/str_join.h"
@@ -10,6 +12,20 @@
 namespace cairn::cluster {
 namespace {
 
+constexpr std::array kProtections = {
+    Protection{protection::kTls, "tls", "server_tls_cert_file", protection::kCrl},
+    Protection{protection::kPeerTls, "peer_tls", "peer_tls_cert_file", protection::kPeerCrl},
+    Protection{protection::kLogins, "logins", "passwords, oidc_file or server_tls_ca_file"},
+    Protection{protection::kAuthorization, "authorization", "acl_rules or acl_policy_file",
+               protection::kAclRules | protection::kAclPolicy | protection::kAclFromCluster},
+    Protection{protection::kAclRules, "acl_rules", "acl_rules"},
+    Protection{protection::kAclPolicy, "acl_policy", "acl_policy_file",
+               protection::kAclFromCluster},
+    Protection{protection::kAclFromCluster, "acl_from_cluster", "acl_from_cluster"},
+    Protection{protection::kCrl, "crl", "server_tls_crl_file"},
+    Protection{protection::kPeerCrl, "peer_crl", "peer_tls_crl_file"},
+};
+
 // A dead node does not count. If it returns with less, it ends.
 SecurityMode CommonSecurity(const Metadata& metadata) {
   std::optional<SecurityMode> common;
@@ -19,31 +35,13 @@ SecurityMode CommonSecurity(const Metadata& metadata) {
   return common.value_or(0);
 }
 
-SecurityMode SetTo(const ChangeSettings& change, bool value) {
-  SecurityMode mode = 0;
-  for (const Protection& one : kProtections) {
-    if (change.*one.change == value) mode |= one.bit;
-  }
-  return mode;
+SecurityMode LoweredAfter(const Metadata& metadata, const ReportSecurity& report) {
+  return metadata.lowered_security & report.mode & ~report.unused_lowering;
 }
 
 }  // namespace
 
-SecurityMode RequiredSecurity(const ClusterSettings& settings) {
-  SecurityMode mode = 0;
-  for (const Protection& one : kProtections) {
-    if (settings.*one.is_required) mode |= one.bit;
-  }
-  return mode;
-}
-
-void RequireSecurity(SecurityMode mode, ClusterSettings& settings) {
-  for (const Protection& one : kProtections) {
-    if ((mode & one.bit) != 0) settings.*one.is_required = true;
-  }
-}
-
-SecurityMode LoweredBy(const ChangeSettings& change) { return SetTo(change, false); }
+std::span<const Protection> Protections() { return kProtections; }
 
 std::string SecurityText(SecurityMode mode) {
   std::vector<std::string> names;
@@ -54,14 +52,21 @@ std::string SecurityText(SecurityMode mode) {
 }
 
 absl::Status CheckSecurity(const ClusterSettings& settings, SecurityMode mode) {
-  const SecurityMode missing = RequiredSecurity(settings) & ~mode;
+  const SecurityMode missing = settings.security & ~mode;
   if (missing == 0) return absl::OkStatus();
 
+  // Of a protection and its dependents, the remedy names the dependents, and the command the
+  // former.
   std::vector<std::string> remedies;
+  SecurityMode named = missing;
   for (const Protection& one : kProtections) {
-    if ((missing & one.bit) != 0) remedies.emplace_back(one.node_settings);
+    if ((missing & one.bit) == 0) continue;
+    named &= ~one.dependents;
+    const bool is_too_general =
+        one.bit == protection::kAuthorization && (missing & one.dependents) != 0;
+    if (!is_too_general) remedies.emplace_back(one.node_settings);
   }
-  const std::string names = SecurityText(missing);
+  const std::string names = SecurityText(named);
   return absl::InvalidArgumentError(base::StrCat(
       "the cluster requires ", names, ", which this node lacks: set ",
       absl::StrJoin(remedies, ", and "),
@@ -73,8 +78,8 @@ bool IsNews(const Metadata& metadata, const ReportSecurity& report) {
   const NodeInfo* const node = metadata.FindNode(report.node);
   if (node == nullptr || !node->holds_name()) return false;
 
-  const SecurityMode settled = RequiredSecurity(metadata.settings) | metadata.lowered_security;
-  const bool ends_lowering = (metadata.lowered_security & ~report.mode) != 0;
+  const SecurityMode settled = metadata.settings.security | metadata.lowered_security;
+  const bool ends_lowering = LoweredAfter(metadata, report) != metadata.lowered_security;
   const bool raises = (CommonSecurity(metadata) & ~settled) != 0;
   return node->security != report.mode || ends_lowering || raises;
 }
@@ -82,30 +87,39 @@ bool IsNews(const Metadata& metadata, const ReportSecurity& report) {
 void TakeReport(Metadata& metadata, const ReportSecurity& report) {
   if (!IsNews(metadata, report)) return;
   metadata.nodes.at(report.node).security = report.mode;
-  metadata.lowered_security &= report.mode;
-  RequireSecurity(CommonSecurity(metadata) & ~metadata.lowered_security, metadata.settings);
+  metadata.lowered_security = LoweredAfter(metadata, report);
+  metadata.settings.security |= CommonSecurity(metadata) & ~metadata.lowered_security;
 }
 
 absl::Status TakeSecurityChange(Metadata& metadata, const ChangeSettings& change) {
-  const SecurityMode raised = SetTo(change, true);
-  const SecurityMode missing =
-      raised & ~RequiredSecurity(metadata.settings) & ~CommonSecurity(metadata);
+  const SecurityMode common = CommonSecurity(metadata);
+  const SecurityMode missing = change.raised_security & ~metadata.settings.security & ~common;
   if (missing != 0) {
     return absl::FailedPreconditionError(
         base::StrCat("some nodes lack ", SecurityText(missing),
                      "; the cluster requires that as soon as all of them have it"));
   }
 
-  metadata.lowered_security = (metadata.lowered_security | LoweredBy(change)) & ~raised;
+  SecurityMode lowered = change.lowered_security;
+  SecurityMode raised = change.raised_security;
+  for (const Protection& one : kProtections) {
+    if ((change.lowered_security & one.bit) != 0) lowered |= one.dependents;
+    if ((change.raised_security & one.bit) != 0) raised |= one.dependents & common;
+  }
+  metadata.lowered_security = (metadata.lowered_security | lowered) & ~raised;
+  metadata.settings.security = (metadata.settings.security & ~lowered) | raised;
   return absl::OkStatus();
 }
 
 NodeId FindNodeLacking(const Metadata& metadata, SecurityMode protection, NodeId except) {
-  const bool is_required = (RequiredSecurity(metadata.settings) & protection) != 0;
-  if (is_required || !MayUseUnasked(metadata, feature::kSecurityMode)) return {};
+  if (!MayUseUnasked(metadata, feature::kSecurityMode)) return {};
 
+  const bool is_required = (metadata.settings.security & protection) != 0;
   for (const auto& [id, node] : metadata.nodes) {
-    if (id != except && node.holds_name() && (node.security & protection) == 0) return id;
+    // A new node has passed the check of its admission, but may not have reported yet.
+    const bool is_new = is_required && node.security == 0;
+    if (id != except && node.holds_name() && !is_new && (node.security & protection) == 0)
+      return id;
   }
   return {};
 }

@@ -18,30 +18,24 @@ class SecurityModeTest : public testing::Test {
         EXPECT_FALSE(IsNews(metadata_, report));
       }
     }
-    return RequiredSecurity(metadata_.settings);
+    return metadata_.settings.security;
   }
-  void Set(const Protection& one, bool value) {
-    ChangeSettings change;
-    change.*one.change = value;
-    Do(metadata_, change);
-  }
-
   static constexpr SecurityMode kAll = protection::kAll;
   Metadata metadata_ = TestCluster(3);
 };
 
 TEST_F(SecurityModeTest, RisesWithTheLastNodeAndFallsOnlyByACommand) {
-  for (const Protection& one : kProtections) {
+  for (const Protection& one : Protections()) {
     SCOPED_TRACE(one.name);
     metadata_ = TestCluster(3);
-    const SecurityMode less = kAll & ~one.bit;
+    const SecurityMode less = kAll & ~one.bit & ~one.dependents;
     EXPECT_EQ(Run({kAll, kAll, less}), less);
     EXPECT_EQ(Run({kAll, kAll, kAll}), kAll);
     EXPECT_EQ(Run({less, less, less}), kAll);
-    EXPECT_TRUE(CheckSecurity(metadata_.settings, less).ToString().contains(one.node_settings));
+    EXPECT_TRUE(CheckSecurity(metadata_.settings, less).ToString().contains(one.name));
 
     Run({kAll, kAll, kAll});
-    Set(one, false);
+    Do(metadata_, ChangeSettings{.lowered_security = one.bit});
     EXPECT_EQ(Run({kAll, kAll, kAll}), less);
     EXPECT_EQ(Run({kAll, less, kAll}), less);
     EXPECT_EQ(Run({kAll, kAll, kAll}), kAll);
@@ -50,9 +44,9 @@ TEST_F(SecurityModeTest, RisesWithTheLastNodeAndFallsOnlyByACommand) {
 
 TEST_F(SecurityModeTest, AnOperatorRequiresOnlyWhatAllNodesHave) {
   Run({kAll, kAll, protection::kTls});
-  EXPECT_FALSE(Apply(metadata_, ChangeSettings{.requires_logins = true}).ok());
-  Set(kProtections.front(), false);
-  Set(kProtections.front(), true);
+  EXPECT_FALSE(Apply(metadata_, ChangeSettings{.raised_security = protection::kLogins}).ok());
+  Do(metadata_, ChangeSettings{.lowered_security = protection::kTls});
+  Do(metadata_, ChangeSettings{.raised_security = protection::kTls});
   EXPECT_EQ(Run({kAll, kAll, protection::kTls}), protection::kTls);
 }
 
@@ -60,8 +54,8 @@ TEST_F(SecurityModeTest, ADeadNodeNeitherDelaysItNorEndsALowering) {
   Do(metadata_, SetNodeState{NodeId(3), NodeState::kDead});
   EXPECT_EQ(Run({kAll, kAll, 0}), kAll);
 
-  Do(metadata_, ChangeSettings{.requires_tls = false});
-  const SecurityMode less = kAll & ~protection::kTls;
+  Do(metadata_, ChangeSettings{.lowered_security = protection::kLogins});
+  const SecurityMode less = kAll & ~protection::kLogins;
   EXPECT_EQ(Run({kAll, kAll, less}), less);
   Do(metadata_, SetNodeState{NodeId(3), NodeState::kActive});
   EXPECT_EQ(Run({kAll, kAll, less}), less);
