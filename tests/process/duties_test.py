@@ -123,9 +123,12 @@ class LeftoversTest(unittest.TestCase):
         raft = self.node.data / "raft"
         raft.rename(raft.with_name("moved"))
         raft.touch()
-        for path, cause in ((self.node.data, "cannot check for missing"), (self.node.data.parent, "a data directory")):
+        for path, status, cause in (
+            (self.node.data, 1, "cannot check for missing"),
+            (self.node.data.parent, 2, "a data directory"),
+        ):
             done = subprocess.run([CAIRN, "log", "verify", path], capture_output=True, text=True, check=False)
-            self.assertEqual((done.returncode, done.stdout), (1, ""))
+            self.assertEqual((done.returncode, done.stdout), (status, ""))
             self.assertIn(cause, done.stderr)
 
     def test_an_interrupted_roll_is_no_damage_but_an_emptied_segment_is(self):
