@@ -60,8 +60,7 @@ class GroupConfiguring : public std::enable_shared_from_this<GroupConfiguring> {
   }
   bool MovesLetters() const { return Sets(kDeadLetterTopic) && Changes(kDeadLetterTopic); }
   bool ChangesAuthors() const {
-    return copied_authors_ &&
-           !cluster::IsCopyOfAuthors(TextOf(before_, kDeadLetterAuthor), *copied_authors_);
+    return copied_authors_ && TextOf(before_, kDeadLetterAuthor) != *copied_authors_;
   }
   bool DirectsLetters() const {
     return Sets(kDeadLetterTopic) || Sets(kDeadLetterCopies) || ChangesAuthors();
