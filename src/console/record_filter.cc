@@ -49,7 +49,8 @@ std::string_view WithoutJsonPadding(std::string_view text) {
 
 // Protobuf omits such a member.
 bool IsDefault(const Json& value) {
-  return value.empty() || value == 0 || value == false || value == "" || value == "0";
+  if (value.is_string()) return value == "0" || value.get_ref<const std::string&>().empty();
+  return value.empty() || value == 0 || value == false;
 }
 
 // Whether both are encoded as the same key. Decimals and Protobuf's 64-bit integers are decoded as

@@ -105,8 +105,8 @@ class StoredModeTest(ModeCase):
         self.settings |= {
             "authorization": ["--acl-model-file", self.lab.write("model", MODEL), "--acl-policy-file", policy],
             "acl_from_cluster": ["--acl-from-cluster"],
-            "crl": [f"--server-tls-crl-file={self.certs}/crl.pem"],
-            "peer_crl": [f"--peer-tls-crl-file={self.certs}/crl.pem"],
+            "crl": [f"--server-tls-crl-file={self.certs}/ca-crl.pem"],
+            "peer_crl": [f"--peer-tls-crl-file={self.certs}/ca-crl.pem"],
         }
         node = self.node("a", self.flags())
         node.start_listening()
