@@ -112,7 +112,7 @@ TEST_F(QueueConsumerTest, AHungWorkerLosesItsJobWhileAnotherRenewsItsLock) {
   EXPECT_TRUE(absl::IsAborted(hung.Accept()));
   EXPECT_TRUE(taken_over.Reject().ok());
   EXPECT_TRUE(renewed.Accept().ok());
-  EXPECT_EQ(Backlog().lag(), 0U);
+  EXPECT_TRUE(Await([&] { return Backlog().lag() == 0; })) << "the dead letter is written";
 }
 
 }  // namespace

@@ -274,7 +274,7 @@ class OldListTest : public RevocationTest {
 
 TEST_F(OldListTest, WhoIsLockedOutHearsWhichListIsMissing) {
   constexpr char kExpired[] = "the revocation list of the CA \"cairn test CA\" has expired";
-  constexpr char kMissing[] = "there is no revocation list for its CA \"other\"";
+  constexpr char kMissing[] = "there is no revocation list for its CA \"cairn other CA\"";
   const security::TlsFiles alice = Issue(ClientRequest("alice"));
   EXPECT_THAT(ProduceOver(ChannelOf(alice)).message(), HasSubstr(kExpired));
   const security::TlsFiles others = Issue(ClientRequest("alice"), other_authority_);

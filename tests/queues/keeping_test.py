@@ -157,7 +157,16 @@ class ConditionsTest(KeepingCase):
 
         cluster.run("topic", "create", "other", "--config", f"{TAKES_LETTERS}=true")
         for command in ("set", "create"):
-            cluster.fails("queue", command, queue.name, "--topics", queue.name, "--dead-letters", "other", saying="--leave-letters")
+            cluster.fails(
+                "queue",
+                command,
+                queue.name,
+                "--topics",
+                queue.name,
+                "--dead-letters",
+                "other",
+                saying="--leave-letters",
+            )
         self.assertEqual(self.redrive(queue)["redriven"], 1)
         queue.set("--dead-letters", "other")
 

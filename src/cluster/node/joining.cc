@@ -356,7 +356,7 @@ absl::Status Joining::CheckNewNode(const JoinRequest& join) const {
   const bool is_known = view->metadata.FindNodeByUuid(join.node_uuid) != nullptr;
   if (is_known || !core_.dependencies.check_admission) return absl::OkStatus();
   const absl::Status may_admit = core_.dependencies.check_admission();
-  if (may_admit.ok()) return may_admit;
+  if (may_admit.ok()) return absl::OkStatus();
   return absl::FailedPreconditionError(
       base::StrCat(NodeText(core_.id(), core_.options.description.name),
                    " admits no new node: ", may_admit.message()));

@@ -35,7 +35,8 @@ class ChainRevocationTest : public testing::Test {
     const RevocationListPtr list(PEM_read_bio_X509_CRL(text.get(), nullptr, nullptr, nullptr));
     const std::unique_ptr<ASN1_INTEGER, Freed<ASN1_INTEGER_free>> base_number(ASN1_INTEGER_new());
     ASN1_INTEGER_set(base_number.get(), number);
-    EXPECT_EQ(X509_CRL_add1_ext_i2d(list.get(), extension, base_number.get(), 1, 0), 1);
+    const int is_critical = extension == NID_delta_crl ? 1 : 0;
+    EXPECT_EQ(X509_CRL_add1_ext_i2d(list.get(), extension, base_number.get(), is_critical, 0), 1);
 
     const BioPtr key_text(BIO_new_mem_buf(issuer.key.c_str(), -1));
     const KeyPtr key(PEM_read_bio_PrivateKey(key_text.get(), nullptr, nullptr, nullptr));
