@@ -21,7 +21,7 @@ absl::Status CheckOwnLetterSettings(const broker::TopicSettings& settings) {
 absl::Status CheckSettingsIfInUse(const Metadata& metadata, const std::string& topic,
                                   const broker::TopicSettings& settings) {
   const absl::Status suitable = CheckOwnLetterSettings(settings);
-  if (suitable.ok()) return suitable;
+  if (suitable.ok()) return absl::OkStatus();
 
   for (const auto& [group, of_group] : metadata.group_settings) {
     if (TextOf(of_group, kDeadLetterTopic) != topic) continue;
