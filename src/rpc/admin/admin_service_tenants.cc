@@ -51,7 +51,7 @@ absl::Status CollectAcls(const v1::ChangeAclsRequest& request, operations::AclCh
   return absl::OkStatus();
 }
 
-// Whoever adds a rule that denies relies on its effect.
+// An operator who adds a rule that denies relies on its effect.
 absl::Status CheckDenialsAreEnforced(const ServiceContext& context,
                                      const v1::ChangeAclsRequest& request) {
   if (request.stage() || std::ranges::none_of(request.add(), &v1::Acl::deny)) {
